@@ -1,6 +1,7 @@
 //! A shard's replica on this node and its leadership, which starts when the group grants ownership
 //! and ends as soon as ownership is lost.
 
+mod account_values;
 mod audiences;
 pub mod batches;
 mod expiry;
@@ -355,6 +356,7 @@ impl Shard {
         parts.push(Box::pin(time_repair::run(&self, &session)));
         parts.push(Box::pin(audiences::run(&self)));
         parts.push(Box::pin(expiry::run(&self)));
+        parts.push(Box::pin(account_values::run(&self)));
         parts.push(Box::pin(unconfirmed::run(&self)));
         parts.push(Box::pin(future_consent::run(&self, &session)));
         parts.push(Box::pin(restart));

@@ -163,6 +163,8 @@ pub enum CustomerInput {
     /// Expires old history. The listed executions were merged into another record and have ended
     /// there, so their timelines here can expire too.
     Expire(Vec<ExecutionId>),
+    /// Purges the accounts' values that finished emails have left in a member's history.
+    PurgeAccountValues,
 }
 
 impl CustomerInput {
@@ -233,6 +235,7 @@ impl CustomerInput {
             | CustomerInput::CheckSender(_)
             | CustomerInput::FindFirstCopy(_)
             | CustomerInput::Expire(_)
+            | CustomerInput::PurgeAccountValues
             | CustomerInput::Evict
             | CustomerInput::RepairTime
             | CustomerInput::BackdateConsent => {
@@ -265,6 +268,7 @@ impl CustomerInput {
             | CustomerInput::Audiences
             | CustomerInput::BackdateConsent
             | CustomerInput::Expire(_)
+            | CustomerInput::PurgeAccountValues
             | CustomerInput::Evict => false,
         }
     }

@@ -7,6 +7,7 @@
 //! A signal goes through [`AwakeCustomer::handle`], [`turn`], [`part`] (once for each execution)
 //! and [`draft`]. Merges, erasures and housekeeping branch off in [`record_requests`].
 
+mod account_values;
 mod accounts;
 mod audiences;
 mod backfill;

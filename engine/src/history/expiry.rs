@@ -28,10 +28,18 @@ impl Record {
         self.deletion_cause().leave.is_some_and(|leave| leave.by_age)
     }
 
-    /// Decodes only the fields of the decision's cause that mark an expiry or erasure.
+    /// Whether this decision orders a [purge](super::purge).
+    pub(super) fn orders_purge(&self) -> bool {
+        self.deletion_fields().counted.is_some_and(|counted| counted.purge.is_some())
+    }
+
     fn deletion_cause(&self) -> stored::CauseExpiry {
-        let decision = stored::DecisionExpiry::decode(self.bytes.as_ref());
-        decision.ok().and_then(|d| d.cause).unwrap_or_default()
+        self.deletion_fields().cause.unwrap_or_default()
+    }
+
+    /// Decodes only the fields that mark an expiry, an erasure or a purge.
+    fn deletion_fields(&self) -> stored::DecisionExpiry {
+        stored::DecisionExpiry::decode(self.bytes.as_ref()).unwrap_or_default()
     }
 }
 
@@ -41,8 +49,8 @@ pub(super) fn note_prefix(shard: u16) -> [u8; 3] {
 }
 
 impl Store {
-    /// Adds one customer's records to a batch. If any is an expiry or erasure, also adds a note to
-    /// delete the earlier history.
+    /// Adds one customer's records to a batch. If any is an expiry, erasure or purge, also adds a
+    /// note to carry it out.
     pub(super) fn put_records(
         &self,
         batch: &mut Batch,
@@ -58,8 +66,13 @@ impl Store {
 
         let mut expiries = BTreeMap::new();
         let mut erasures = BTreeMap::new();
+        let mut last_purge = None;
         for record in records {
-            let cause = record.deletion_cause();
+            let stored::DecisionExpiry { cause, counted } = record.deletion_fields();
+            if counted.is_some_and(|counted| counted.purge.is_some()) {
+                last_purge = Some(record.index);
+            }
+            let cause = cause.unwrap_or_default();
             if let Some(leave) = cause.leave.filter(|leave| leave.expires || leave.by_age) {
                 expiries.insert(leave.by_age, record.index);
             }
@@ -75,6 +88,9 @@ impl Store {
         }
         for (record, index) in erasures {
             self.record_pending_erasure(batch, shard, &record, index);
+        }
+        if let Some(index) = last_purge {
+            self.record_pending_purge(batch, shard, customer, index);
         }
     }
 

@@ -548,6 +548,7 @@ impl Store {
         self.remove(&self.audit, &prefix, None, |_| true)?;
         self.remove(&self.streamed, &prefix, None, |_| true)?;
         self.remove(&self.marks, &super::expiry::note_prefix(shard), None, |_| true)?;
+        self.remove(&self.marks, &super::purge::note_prefix(shard), None, |_| true)?;
         for (day, keyspace) in self.day_keyspaces() {
             self.remove(&keyspace, &prefix, Some(day), |_| true)?;
         }

@@ -33,6 +33,8 @@ pub struct OutgoingHistory {
     after: u64,
     up_to: u64,
     mark: Bytes,
+    /// The log index of the last purge in the history, or 0.
+    last_purge: u64,
     snapshot: Snapshot,
     next: TransferPhase,
     packing: PiecePacker,
@@ -82,9 +84,9 @@ impl Store {
         let Some(mark) = mark else {
             return Err(format!("there is no history of shard {shard}"));
         };
-        let has = stored::HistoryMark::decode(mark.clone())
-            .map_err(|e| format!("the mark of shard {shard} cannot be decoded: {e}"))?
-            .up_to;
+        let stored::HistoryMark { up_to: has, meta, .. } =
+            stored::HistoryMark::decode(mark.clone())
+                .map_err(|e| format!("the mark of shard {shard} cannot be decoded: {e}"))?;
         if has < up_to {
             return Err(format!(
                 "history of shard {shard} ends at entry {has}, expected {up_to} at least"
@@ -107,6 +109,7 @@ impl Store {
             after,
             up_to: has,
             mark,
+            last_purge: meta.map_or(0, |meta| meta.last_purge),
             snapshot,
             next: TransferPhase::Customers(records, None),
             packing: PiecePacker::new(shard, after, has),
@@ -123,11 +126,14 @@ impl OutgoingHistory {
 
     /// The hashes of the last decision before the transferred range and of the last one overall,
     /// valid after the final piece. Decision IDs are unique, so these distinguish histories with
-    /// different entries at the same positions.
+    /// different entries at the same positions. The first is 0 if a purge has rewritten the history
+    /// before the range, so that a backup does not build on the old copy.
     pub fn boundary_hashes(&self) -> [u64; 2] {
-        self.newest
+        let [before, last] = self
+            .newest
             .each_ref()
-            .map(|record| record.as_ref().map_or(0, |r| xxhash_rust::xxh3::xxh3_64(&r.bytes)))
+            .map(|record| record.as_ref().map_or(0, |r| xxhash_rust::xxh3::xxh3_64(&r.bytes)));
+        [if self.last_purge > self.after { 0 } else { before }, last]
     }
 
     fn is_in_range(&self, index: u64) -> bool {

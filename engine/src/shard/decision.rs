@@ -1,7 +1,7 @@
 //! A decision: the result of one input for one customer. Decisions are the unit that the log
 //! replicates and that history stores.
 
-mod account_values;
+pub(crate) mod account_values;
 pub(crate) mod delivery;
 mod encode;
 pub(crate) mod outline;

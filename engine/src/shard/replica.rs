@@ -12,6 +12,7 @@ pub mod link_record;
 pub mod machine;
 pub mod mentions;
 mod opened;
+pub(crate) mod purge;
 pub(crate) mod restoring;
 pub mod results;
 pub mod retention;

@@ -31,6 +31,8 @@ pub const ACCOUNT_FACT: &str = "account";
 /// The keys of the signal's data.
 pub(crate) const SENDER_KEY: &str = "sender";
 pub(crate) const VALUES_KEY: &str = "values";
+/// Present in the sender if the values are only those that the email reads.
+const SCOPED_KEY: &str = "scoped";
 
 /// The name of the journey that sends members the emails of `sending_journey`.
 pub fn journey_name(sending_journey: &str) -> String {
@@ -68,9 +70,9 @@ pub fn signal_data(
     Some(data)
 }
 
-/// Removes the account's values from the data of a member's signal, so that it can be shown.
-pub fn remove_account_values(data: &mut BTreeMap<String, Value>) {
-    data.remove(VALUES_KEY);
+/// Removes the account's values from the data of a member's signal, and returns whether it had any.
+pub fn remove_account_values(data: &mut BTreeMap<String, Value>) -> bool {
+    data.remove(VALUES_KEY).is_some()
 }
 
 /// Whether the facts and variables of a journey's executions are copies of an account's values. They
@@ -79,7 +81,37 @@ pub fn holds_account_values(journey: &str) -> bool {
     sender_of_journey(journey).is_some()
 }
 
+/// Whether a fact of an execution that [holds an account's values](holds_account_values) is one of
+/// them.
+pub fn is_account_fact(path: &str) -> bool {
+    path != Sender::FACT
+}
+
 impl Execution {
+    /// Whether this is a member's email from before feature level 13, which has even the account's
+    /// values that it does not read.
+    pub fn has_all_account_values(&self) -> bool {
+        holds_account_values(&self.journey)
+            && !matches!(
+                self.facts.get(Sender::FACT).map(|fact| &fact.value),
+                Some(Value::Map(sender)) if sender.contains_key(SCOPED_KEY)
+            )
+    }
+
+    /// A copy of a member's execution in which the account's values are null.
+    #[must_use]
+    pub fn without_account_values(&self) -> Execution {
+        let mut copy = self.clone();
+        let facts = copy.facts.iter_mut().filter(|(path, _)| is_account_fact(path));
+        for value in facts.map(|(_, fact)| &mut fact.value).chain(copy.vars.values_mut()) {
+            *value = Value::Null;
+        }
+        for context in copy.failed.iter_mut().filter_map(|failed| failed.unrendered.as_mut()) {
+            context.signal = None;
+        }
+        copy
+    }
+
     /// The facts to show, which leave out [an account's](holds_account_values).
     pub fn own_facts(&self) -> impl Iterator<Item = (&String, &Fact)> {
         let are_own = !holds_account_values(&self.journey);

@@ -1,7 +1,7 @@
 //! Turns a draft into a decision, proposes it, and advances the pending state.
 
 use super::state::LoadStatus;
-use super::{AwakeCustomer, FatalTurnError};
+use super::{AwakeCustomer, FatalTurnError, account_values};
 use crate::catalog::WorkspaceView;
 use crate::messages::{SENT_SIGNAL, is_about_broadcast};
 use crate::record_id::RecordId;
@@ -164,6 +164,7 @@ impl AwakeCustomer {
     /// Gives a draft its ID, and adds everything else that replicas need to apply it.
     #[inline]
     fn build_decision(&mut self, draft: DecisionDraft) -> Decision {
+        let purge = account_values::purge_for(&self.state, &draft);
         let mut changes = draft.changes;
         let stored = self.state.record.as_ref().map(|known| &known.customer.audiences);
         if changes.customer.audiences != *stored.unwrap_or(&Memberships::default()) {
@@ -247,7 +248,7 @@ impl AwakeCustomer {
                 hourly_untracked,
                 link_click: draft.link_click,
                 blocked_journeys,
-                purge: None,
+                purge,
             }),
             outcome: Some(outcome),
         };

@@ -8,7 +8,7 @@ use super::linking::Linker;
 use super::state::LoadStatus;
 use super::time_repair::TimeRepair;
 use super::turn::to_turn_input;
-use super::{AwakeCustomer, accounts, member_email, repeated_rows};
+use super::{AwakeCustomer, account_values, accounts, member_email, repeated_rows};
 use crate::convert::linking::result_from_proto;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, ExecutionKey, MergeStep, Reply};
@@ -73,6 +73,7 @@ impl AwakeCustomer {
                         .await?;
                 self.decide_eviction(eviction).await
             }
+            CustomerInput::PurgeAccountValues => Ok(account_values::decide_purge(&self.state)),
 
             CustomerInput::RepairTime => self.repair_time().await,
             CustomerInput::BackdateConsent => {

@@ -192,6 +192,10 @@ pub fn apply(
             state.stale_base = index;
         }
     }
+    if decision.purge().is_some() {
+        state.last_purge = index;
+        state.stale_base = index;
+    }
     state.last_at = state.last_at.max(decision.at);
 
     if index > state.history_up_to {

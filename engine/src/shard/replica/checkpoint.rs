@@ -152,6 +152,8 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
         history_up_to: index,
         audit: state.audit.clone(),
         last_entry: state.last_entry,
+        account_values_swept: state.account_values_swept,
+        last_purge: state.last_purge,
         ..stored::ShardMeta::default()
     };
     state.traces.to_meta(&mut meta);
@@ -173,6 +175,8 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     state.audiences.0 = meta.audiences;
     state.results = ShardResults::from_stored(meta.results)?;
     state.last_entry = meta.last_entry;
+    state.account_values_swept = meta.account_values_swept;
+    state.last_purge = meta.last_purge;
     Ok(())
 }
 

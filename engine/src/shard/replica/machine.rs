@@ -129,7 +129,7 @@ impl ShardMachine {
         }))
     }
 
-    /// Deletes the history of erasures and expiries that were recorded but not carried out, because
+    /// Carries out the erasures, expiries and purges that were only recorded, because
     /// they arrived with a snapshot or a crash interrupted them.
     fn finish_deletions(&self) -> Result<(), String> {
         if self.history.ensure_not_corrupt().is_err() {
@@ -138,6 +138,7 @@ impl ShardMachine {
         self.history
             .delete_erased_customers(self.shard)
             .and_then(|()| self.history.delete_expired(self.shard))
+            .and_then(|()| self.history.purge_account_values(self.shard))
             .map_err(|e| e.to_string())
     }
 
@@ -275,6 +276,7 @@ impl ShardMachine {
         }
         state.audiences.record_sweeps(entry.audience_sweeps);
         state.results.record_sweeps(entry.results_sweeps);
+        state.account_values_swept |= entry.account_values_swept;
         state.catalog = state.catalog.max(entry.catalog);
         state.last_at = state.last_at.max(Time(entry.at));
         if entry.rewinds {

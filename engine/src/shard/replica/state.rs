@@ -82,9 +82,13 @@ pub struct ShardState {
     /// The log index of the checkpoint that the state was loaded from, or 0. History must reach at
     /// least this far.
     pub restored: u64,
-    /// The log index of the last erasure whose data is still in the latest full checkpoint, or 0.
-    /// While this is set, the next checkpoint must be a full one.
+    /// The log index of the last erasure or purge whose data is still in the latest full checkpoint,
+    /// or 0. While this is set, the next checkpoint must be a full one.
     pub stale_base: u64,
+    /// Whether every record has had the [purge](super::purge) that the upgrade required.
+    pub account_values_swept: bool,
+    /// The log index of the last purge, or 0.
+    pub last_purge: u64,
     /// History that is not in the store yet.
     pub history_buffer: HistoryBuffer,
     /// The buckets that are unpacked.

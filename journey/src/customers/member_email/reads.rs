@@ -2,7 +2,7 @@
 //! none of the member's business, and must not reach their record.
 
 use super::values::SenderValues;
-use super::{ACCOUNT_FACT, VALUES_KEY};
+use super::{ACCOUNT_FACT, SCOPED_KEY, SENDER_KEY, VALUES_KEY};
 use crate::data::value::Value;
 use crate::language::compiled::{Action, FactPath};
 use crate::language::lint::templates;
@@ -55,6 +55,9 @@ impl EmailReads {
         }
 
         data.insert(VALUES_KEY.to_owned(), values.into_value());
+        if let Some(Value::Map(sender)) = data.get_mut(SENDER_KEY) {
+            sender.insert(SCOPED_KEY.to_owned(), Value::Bool(true));
+        }
     }
 
     /// Reduces the value at `path` to the parts that are read, and returns whether any path leads to it.

@@ -8,6 +8,7 @@
 //! `receipt` reports how far all of this has come. `copies` covers the data outside customers'
 //! records. `lists` erases the rows of a file, and `retention` erases inactive customers.
 
+mod account_values;
 mod coordinator;
 mod copies;
 mod downloads;

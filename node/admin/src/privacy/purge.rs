@@ -1,6 +1,7 @@
 //! Removes erased customers from this node's memory at once, and from its files when a purge is
 //! due.
 
+use super::account_values::PurgedValuesScrub;
 use super::coordinator::first_batch;
 use super::{MIN_PURGE_DELAY, copies, last_membership_change_id, peer, purge_turn, purged_at};
 use crate::privacy::service::PrivacyService;
@@ -8,6 +9,7 @@ use sojourn_engine::clock;
 use sojourn_engine::erasure::offline;
 use sojourn_engine::history::Store;
 use sojourn_engine::record_id::RecordId;
+use sojourn_engine::shard::replica::mentions::ErasedRecords;
 use sojourn_node_runtime::folder::removed;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner;
@@ -107,9 +109,11 @@ fn due_erasures(api: &PrivacyService) -> Option<(Vec<Erasure>, String)> {
 pub(super) async fn purge_files(service: PrivacyService) {
     let api = &service;
     let mut retry = FIRST_RETRY_DELAY;
+    let mut account_values = PurgedValuesScrub::default();
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         if due_erasures(api).is_none() {
+            account_values.run_if_due(api).await;
             continue;
         }
         let turn = purge_turn::take(api).await;
@@ -191,7 +195,6 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
         .unwrap_or_else(|error| Err(error.into()));
     deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE_DIR))?;
 
-    let history = api.privacy.history.clone();
     let until = Instant::now() + CATCH_UP_TIMEOUT;
     let replicas = api.shards.all();
     for replica in &replicas {
@@ -215,13 +218,6 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     let saved = api.shards.signal_types.save().await;
     saved.map_err(|error| format!("the signal catalogue cannot be saved: {error}"))?;
 
-    let host = &api.membership.host;
-    // The catalog's group comes in addition to the shards.
-    if host.stored_groups().len() > open.len() + 1 {
-        return Err("it has a replica that is closed or being deleted".to_owned());
-    }
-    host.release_applied().await?;
-
     let identities = api.catalog.state().identities.clone();
     let mentions = offline::collect_erased_records(
         erasures.iter().filter(|e| identities.contains_key(&e.workspace)),
@@ -230,6 +226,25 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
     let has_workspace = erasures.iter().any(|erasure| erasure.pseudonym.is_empty());
     let erased =
         (!has_workspace).then(|| BTreeSet::from_iter(records.filter_map(|id| RecordId::parse(id))));
+    rewrite_files(api, open, erased, mentions).await
+}
+
+/// Removes deleted data from the log and the checkpoints, and [purges](Store::purge) the history.
+/// Fails if this node stores any shard besides the `open` ones.
+pub(super) async fn rewrite_files(
+    api: &PrivacyService,
+    open: Vec<u16>,
+    erased: Option<BTreeSet<RecordId>>,
+    mentions: ErasedRecords,
+) -> Result<(), String> {
+    let host = &api.membership.host;
+    // The catalog's group comes in addition to the shards.
+    if host.stored_groups().len() > open.len() + 1 {
+        return Err("it has a replica that is closed or being deleted".to_owned());
+    }
+    host.release_applied().await?;
+
+    let history = api.privacy.history.clone();
     let count = api.shards.count();
     let scrubbed = tokio::task::spawn_blocking(move || {
         history.purge(&stored_shards(&history, &open)?, count, erased.as_ref(), &mentions)
