@@ -9,6 +9,7 @@ mod required;
 pub mod restores;
 mod sequences;
 mod sign_up;
+mod subscriber_counts;
 mod suppressions;
 mod topics;
 mod vendors;

@@ -6,12 +6,14 @@ pub mod list_changes;
 mod lookup;
 pub(crate) mod resent_signals;
 mod rules;
+mod standing;
 
 pub use evidence::add_topic_evidence;
 pub(super) use evidence::evidence_from_suppression;
 pub use inherited::{InheritedOptOuts, outlasts_erasure};
 pub use lookup::{ConsentObjection, ConsentQuery, refused_all_messages_at};
 pub use rules::explicit_topic_choices;
+pub use standing::SubscriberStanding;
 
 use super::CatalogState;
 use super::address::dialling::{self, Country};

@@ -13,3 +13,4 @@ pub mod read_stages;
 pub mod read_visits;
 pub(crate) mod remembered;
 pub mod scan;
+pub mod subscribers;

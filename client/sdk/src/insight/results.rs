@@ -1,4 +1,4 @@
-//! Revenue, and the orders behind it.
+//! Revenue, the orders behind it, and subscribers.
 
 use crate::client::Client;
 use sojourn_proto::{rpc, v1};
@@ -31,5 +31,18 @@ impl Client {
     ) -> Result<v1::ListOrdersResponse, Error> {
         request.workspace = self.workspace.to_string();
         self.call(rpc::results::ListOrders, request).await
+    }
+
+    /// Counts the subscribers, and those who were gained and lost in each period. While customers
+    /// are being read, the response has only `progress`, and the next call continues.
+    ///
+    /// # Errors
+    /// [`Code::InvalidArgument`](crate::Code::InvalidArgument) if there are more than 12 periods.
+    pub async fn subscribers(
+        &self,
+        mut request: v1::GetSubscribersRequest,
+    ) -> Result<v1::GetSubscribersResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call(rpc::results::GetSubscribers, request).await
     }
 }

@@ -213,6 +213,7 @@ impl ShardMachine {
                 if consent_changes::may_change_consent(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
                 }
+                state.subscribers.note_decision(&decision);
                 state.note_audiences_due(decision.hash);
                 applied.push(AppliedDecision {
                     hash: decision.hash,

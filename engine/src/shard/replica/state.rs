@@ -10,6 +10,7 @@ use crate::shard::decision::Decision;
 use crate::shard::queries::census::Census;
 use crate::shard::queries::indexes::Observer;
 use crate::shard::queries::journal::Journals;
+use crate::shard::queries::subscribers::SubscriberIndexes;
 use crate::shard::replica::audiences::{AudienceState, DueRecords};
 use crate::shard::replica::awake::AwakeBuckets;
 use crate::shard::replica::batch_list::BatchLists;
@@ -52,6 +53,8 @@ pub struct ShardState {
     pub hourly: HourlyTally,
     /// Counts of stalled executions and unfinished actions. Empty until an alert first needs them.
     pub census: Census,
+    /// Who is a subscriber, and since when. Local to the owner, and empty until a request needs it.
+    pub subscribers: SubscriberIndexes,
     pub traces: Traces,
     /// Recent changes, for reports. Local to this replica.
     pub journals: Journals,

@@ -9,6 +9,7 @@ mod revenue;
 mod scan;
 mod scope;
 mod shard;
+mod subscribers;
 mod sums;
 
 pub(crate) use order::currency_of;

@@ -1,4 +1,4 @@
-//! Registers the RPCs for revenue and orders.
+//! Registers the RPCs for revenue, orders and subscribers.
 
 use super::ResultsService;
 use crate::paths::PathsService;
@@ -10,5 +10,6 @@ pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     rpcs!(registry, ResultsService { api, paths } => results {
         Get => ResultsService::get, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
         ListOrders => ResultsService::list_orders, Receiver, ExecutionsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        GetSubscribers => ResultsService::get_subscribers, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }

@@ -76,7 +76,10 @@ impl Indexer {
         for shard in self.api.shards.all() {
             // Only owners answer queries, and another replica's history may have gaps.
             if !matches!(*shard.group.role().borrow(), Role::Owner { .. }) {
-                let _freed_after_unlocking = shard.context.state.lock().indexes.take();
+                let _freed_after_unlocking = {
+                    let mut state = shard.context.state.lock();
+                    (state.indexes.take(), std::mem::take(&mut state.subscribers))
+                };
                 continue;
             }
             let indexes = Indexes::for_shard(&shard);
