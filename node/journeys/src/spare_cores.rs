@@ -15,7 +15,7 @@ pub(crate) fn thread_count() -> usize {
 }
 
 /// Runs `work` on a low-priority thread. Threads that it starts inherit the priority.
-pub(crate) async fn run_at_low_priority<T: Send + 'static>(
+pub async fn run_at_low_priority<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Status> {
     run_blocking_read(move || run_at_low_priority_blocking(work)).await

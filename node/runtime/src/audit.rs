@@ -54,6 +54,8 @@ impl RecordingMode {
                 | "EmailSetup.SendTest"
                 | "EmailSetup.TestRelay"
                 | "Endpoints.Try"
+                | "Imports.Cancel"
+                | "Imports.Start"
                 | "Integrations.Subscribe"
                 | "Linking.Backfill"
                 | "Secrets.CreateKey"
@@ -67,6 +69,8 @@ impl RecordingMode {
             ("Executions.Count" | "Executions.CountByWeek", _) => None,
             (
                 "Dashboards.Run"
+                | "Imports.GetRejectedFile"
+                | "Imports.ListRejectedRows"
                 | "Paths.Report"
                 | "Paths.Reports"
                 | "Privacy.ListRecords"

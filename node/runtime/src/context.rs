@@ -16,7 +16,7 @@ use sojourn_engine::request::{CustomerInput, CustomerKey, RejectedRequest, Reply
 use sojourn_engine::spans::Tracer;
 use sojourn_journey::feature::Feature;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
@@ -43,6 +43,8 @@ pub struct ApiContext {
     pub router: Arc<SignalRouter>,
     /// Whether inputs are rejected because too few nodes have disk space.
     pub disk_full: Arc<AtomicBool>,
+    /// Counts the signals that this node has routed or been forwarded. Imports yield while it rises.
+    pub submitted_signals: AtomicU64,
     /// Limits the streams on which clients watch for changes.
     pub watches: Arc<tokio::sync::Semaphore>,
     /// Limits the CPU-heavy work that requests start, such as simulating a journey or parsing an
@@ -142,6 +144,7 @@ impl ApiContext {
         responder: Responder,
         call: &CallContext,
     ) -> Result<(), RejectedRequest> {
+        self.submitted_signals.fetch_add(1, Ordering::Relaxed);
         if !call.forwarded {
             if self.topology.is_suspended() {
                 return Err(RejectedRequest { customer, input, responder, reply: SUSPENDED_REPLY });

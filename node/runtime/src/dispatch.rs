@@ -8,10 +8,12 @@
 mod admit;
 mod direct;
 mod erased;
+mod local;
 mod rehearsal;
 mod table;
 
 pub use admit::end_when_access_lapses;
+pub use local::LocalDispatcher;
 pub use rehearsal::DryRunDispatcher;
 pub use table::{Handler, Reply, Respond, RpcFuture, RpcTableRow};
 

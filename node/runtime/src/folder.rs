@@ -1,5 +1,5 @@
 //! The data folder: `FORMAT cluster-id node-id level log-begun peers lock rules admin.sock
-//! signal-catalogue secrets.key log/ checkpoints/ history/`.
+//! signal-catalogue secrets.key log/ checkpoints/ history/ imports/`.
 
 pub mod damage;
 mod level;
@@ -14,6 +14,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// The subdirectory with the node's imports and their uploads.
+pub const IMPORTS_DIR: &str = "imports";
 /// A marker file that exists once the node's log has entries.
 const LOG_MARKER_FILE: &str = "log-begun";
 

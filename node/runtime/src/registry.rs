@@ -15,6 +15,7 @@ use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use sojourn_engine::actions::endpoints::GoneEndpoint;
 use sojourn_proto::rpc;
+use sojourn_proto::stored::Erasure;
 use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tonic::service::{Routes, RoutesBuilder};
@@ -42,7 +43,7 @@ pub struct Registry<'a> {
     pub own_address: String,
     /// The services of the peer port, apart from the public ones.
     pub peer_services: RoutesBuilder,
-    /// The copies of customer data that features keep in memory.
+    /// The copies of customer data that features keep.
     pub caches: Caches,
     /// The lists of recipients that a removed person must be taken off.
     pub subscriptions: Subscriptions,
@@ -95,6 +96,11 @@ impl<'a> Registry<'a> {
     pub fn dry_run_dispatcher(&self, paths: &[&str]) -> dispatch::DryRunDispatcher {
         let rows = self.rows.iter();
         dispatch::DryRunDispatcher::new(rows.filter(|row| paths.contains(&row.spec.path)))
+    }
+
+    /// Returns what calls, within this process, the RPCs that have been added so far.
+    pub fn local_dispatcher(&self) -> dispatch::LocalDispatcher {
+        dispatch::LocalDispatcher::new(&self.rows)
     }
 
     /// Adds HTTP routes and their access rule. The rule names a path as it is given to axum, or a
@@ -172,22 +178,42 @@ impl<'a> Registry<'a> {
     }
 }
 
-/// The in-memory copies of customer data that an erasure must clear. Clones share one list.
+/// The copies of customer data that an erasure must clear. Clones share one list.
 #[derive(Clone, Default)]
-pub struct Caches(Arc<RwLock<Vec<ClearCache>>>);
+pub struct Caches {
+    in_memory: Arc<RwLock<Vec<ClearCache>>>,
+    in_files: Arc<RwLock<Vec<PurgeFiles>>>,
+}
 
 type ClearCache = Box<dyn Fn(&str) + Send + Sync>;
+type PurgeFiles = Box<dyn Fn(&[Erasure]) -> Purging + Send + Sync>;
+type Purging = BoxFuture<'static, Result<(), String>>;
 
 impl Caches {
     /// Adds a cache. `clear` drops everything that it holds of a workspace.
     pub fn add(&self, clear: impl Fn(&str) + Send + Sync + 'static) {
-        self.0.write().push(Box::new(clear));
+        self.in_memory.write().push(Box::new(clear));
     }
 
     /// Drops everything that any cache holds of a workspace.
     pub fn clear(&self, workspace: &str) {
-        for clear in self.0.read().iter() {
+        for clear in self.in_memory.read().iter() {
             clear(workspace);
         }
+    }
+
+    /// Adds files outside the replicas. `purge` deletes those that may hold the erased customers,
+    /// or says why it cannot yet.
+    pub fn add_files(&self, purge: impl Fn(&[Erasure]) -> Purging + Send + Sync + 'static) {
+        self.in_files.write().push(Box::new(purge));
+    }
+
+    /// Purges all such files.
+    ///
+    /// # Errors
+    /// Why some of them remain.
+    pub async fn purge_files(&self, erasures: &[Erasure]) -> Result<(), String> {
+        let purges = Vec::from_iter(self.in_files.read().iter().map(|purge| purge(erasures)));
+        futures::future::join_all(purges).await.into_iter().collect()
     }
 }

@@ -194,6 +194,7 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
         .await
         .unwrap_or_else(|error| Err(error.into()));
     deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE_DIR))?;
+    api.privacy.caches.purge_files(erasures).await?;
 
     let until = Instant::now() + CATCH_UP_TIMEOUT;
     let replicas = api.shards.all();

@@ -73,6 +73,21 @@ pub(super) fn row_for_call(
         "Customers.Import" => {
             row.detail = format!("list of {}", field("customers")?.as_list()?.len());
         }
+        "Imports.Cancel" | "Imports.Start" => {
+            let job = <v1::ImportJob as prost::Message>::decode(response).ok()?;
+            // Until it starts, an import is a dry run.
+            job.started_at?;
+            let kind = job.kind().as_str_name().trim_start_matches("IMPORT_KIND_");
+            row.detail = kind.to_lowercase().replace('_', " ");
+            // The response can quote the file, whose first customer is not what the call is about.
+            row.customer.clear();
+            row.object_type = "import".to_owned();
+            row.object = job.id;
+        }
+        "Imports.GetRejectedFile" | "Imports.ListRejectedRows" => {
+            row.object_type = "import".to_owned();
+            row.object = field("id")?.as_str()?.to_owned();
+        }
         "Audiences.ListMembers" => {
             row.object_type = DefinitionKind::Audience.audit_name().to_owned();
             row.object = field("name")?.as_str()?.to_owned();

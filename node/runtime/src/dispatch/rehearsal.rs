@@ -1,13 +1,12 @@
 //! Runs requests through their usual checks and handlers, but against a private copy of the
 //! catalog.
 
-use super::erased::run;
-use super::table::{Reply, RpcTableRow};
-use crate::access::Rule;
+use super::local::authorize_and_run;
+use super::table::RpcTableRow;
 use crate::context::ApiContext;
 use crate::errors::{self, with_reason};
+use crate::fields;
 use crate::forward::context::CallContext;
-use crate::{fields, workspaces};
 use bytes::Bytes;
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -86,34 +85,18 @@ impl DryRunDispatcher {
         let unsupported = || errors::invalid_field("method", "this method cannot be rehearsed");
         let row =
             self.rows.iter().find(|row| row.spec.path == step.method).ok_or_else(unsupported)?;
-        let Rule::Needs(permission) = row.spec.rule else {
-            return Err(unsupported());
-        };
         let decode = row.decode.as_ref().ok_or_else(unsupported)?;
 
         if step.request.len() > row.spec.limit {
             let why = format!("expected at most {} bytes", row.spec.limit);
             return Err(errors::invalid_field("request", why));
         }
-        let mut request = decode(step.request.clone())?;
+        let request = decode(step.request.clone())?;
         if fields::validate_workspace(request.workspace().unwrap_or_default())? != space {
             let why = format!("every step must be for workspace {space}");
             return Err(errors::invalid_field("workspace", why));
         }
 
-        let access = api.catalog.access();
-        call.caller.require(&access, permission, space)?;
-        workspaces::require_usable(api, space, permission)?;
-        if let Some(actor) = request.actor_mut() {
-            call.caller.set_actor(&access, actor);
-        }
-
-        if let Some(check) = request.check(call) {
-            check.await?;
-        }
-        match run(api, call, &row.spec, request.prepare(*call)).await? {
-            Reply::Message(response) => Ok(response),
-            Reply::Stream(_) => Err(unsupported()),
-        }
+        authorize_and_run(api, call, row, request).await
     }
 }

@@ -34,6 +34,7 @@ const NODE_ENTRIES: &[&str] = &[
     super::damage::NOTE_FILE,
     "first-administrator",
     "history",
+    super::IMPORTS_DIR,
     "join-token",
     "level",
     "log",

@@ -536,6 +536,7 @@ impl<'a> Startup<'a> {
             queue,
             router,
             disk_full,
+            submitted_signals: Default::default(),
             watches: Arc::new(tokio::sync::Semaphore::new(limits::MAX_WATCHES_PER_NODE)),
             trials: Arc::new(tokio::sync::Semaphore::new(limits::MAX_CONCURRENT_TRIALS)),
             endpoints: membership.actions.endpoints.clone(),
