@@ -151,8 +151,10 @@ impl TemplatesService {
     ) -> Result<v1::GetContactPolicyResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let all = self.api.catalog.texts(TextKind::ContactPolicy);
+        let relay = self.api.actions.relay_for(space);
         Ok(v1::GetContactPolicyResponse {
             policy: all.get(space, CONTACT_POLICY_NAME).map(|policy| policy_to_proto(policy)),
+            tracks_by_default: relay.is_some_and(|relay| relay.is_tracking_enabled()),
         })
     }
 
