@@ -16,8 +16,8 @@ export const canvasViews = ["steps", "stages"] as const;
 export type CanvasView = (typeof canvasViews)[number];
 export const timelineFilters = ["all", "moves", "signals", "actions", "by-hand"] as const;
 export type TimelineFilter = (typeof timelineFilters)[number];
-/** The calendar week, or a number of days up to today. */
-export const homePeriods = ["week", "7d", "30d", "90d"] as const;
+/** The calendar week, a number of days up to today, or a calendar month. */
+export const homePeriods = ["week", "7d", "30d", "90d", "month", "last-month"] as const;
 export type HomePeriod = (typeof homePeriods)[number];
 /** A number of days up to today. Without one, a journey's results cover all time. */
 export const journeyPeriods = ["7d", "30d", "90d"] as const;
@@ -144,7 +144,7 @@ export interface PathsRoute {
   label?: string;
 }
 
-/** The paths of a data source as a list in Records. */
+/** The paths of a data source as a list in Activity. */
 export type RecordsRoute = Omit<PathsRoute, "page"> & { page: "records" };
 
 export type Route =
