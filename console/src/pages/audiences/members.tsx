@@ -22,6 +22,8 @@ import { fetchContactList } from "../../api/customers/contact-list";
 import { describeConsent, describeMissingConsent } from "../../api/messaging/suppressions";
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
+import { formatMoney } from "../../format/money";
+import { formatMoney } from "../../format/money";
 import { toDate } from "../../format/times";
 import style from "./audiences.module.css";
 import { WHY_INPUT_NAME } from "./why";
@@ -83,6 +85,13 @@ function MemberExport({ workspace, name }: { workspace: string; name: string }) 
   );
 }
 
+const spentColumn: Column<AudienceCustomer> = {
+  key: "spent",
+  title: "Spent",
+  numeric: true,
+  render: ({ spent, currency }) => spent !== undefined && formatMoney({ amount: spent, currency }),
+};
+
 interface MembersPanelProps {
   workspace: string;
   audience: Audience;
@@ -102,6 +111,13 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
   const columns: Column<AudienceCustomer>[] = [
     { key: "customer", title: "Customer", main: true, render: (row) => <CustomerLink member={row} /> },
     { key: "name", title: "Name", render: (row) => row.name },
+    ...(read.data?.items.some(({ spent }) => spent !== undefined) ? [spentColumn] : []),
+    {
+      key: "spent",
+      title: "Spent",
+      number: true,
+      render: ({ spent, currency }) => (spent === undefined ? "–" : formatMoney({ amount: spent, currency })),
+    },
     { key: "joined", title: "Joined", render: ({ since }) => since !== undefined && <Time at={since} /> },
     {
       key: "leaves",
@@ -132,6 +148,8 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
       ),
     },
   ];
+  const hasBuyers = read.data?.items.some(({ spent }) => spent !== undefined);
+  const shownColumns = columns.filter(({ key }) => hasBuyers || key !== "spent");
   const isEmpty = read.data?.items.length === 0 && from === "";
   return (
     <Panel title="Members" flush beside={!isEmpty && <MemberExport workspace={workspace} name={name} />}>
@@ -141,7 +159,7 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
             <EmptyState title="No members">Customers join as soon as they meet the condition.</EmptyState>
           ) : (
             <>
-              <Table caption="Members" columns={columns} rows={page.items} keyOf={customerKey} />
+              <Table caption="Members" columns={shownColumns} rows={page.items} keyOf={customerKey} />
               <Pager pager={pager} next={page.next} loading={page.from !== from} />
             </>
           )

@@ -20,6 +20,8 @@ import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { broadcastTitleOf, useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times";
 import { trackedCount } from "../../api/messaging/tracking";
+import { hasRevenue, useResults } from "../../api/analytics/results";
+import { RevenueCell } from "../../revenue/amounts";
 import { BroadcastPage } from "./broadcast";
 import { DraftsPanel, useDrafts } from "./drafts";
 import { StateTag, summariseRecipients } from "./status";
@@ -51,6 +53,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
   const broadcastTitle = useBroadcastTitles(workspace);
   const all = read.data?.broadcasts ?? [];
   const drafts = useDrafts(workspace).data?.drafts ?? [];
+  const results = useResults({ workspace }).data;
   const missing = all[0]?.missingShards.length ?? 0;
   const columns: Column<Broadcast>[] = [
     {
@@ -87,6 +90,20 @@ function BroadcastList({ workspace }: { workspace: string }) {
     shareColumn("clicked", "Clicked"),
     shareColumn("unsubscribed", "Unsubscribed"),
   ];
+  if (hasRevenue(results)) {
+    const render = (row: Broadcast) =>
+      row.untracked && row.counts?.sent ? (
+        <MutedText>Not tracked</MutedText>
+      ) : (
+        <RevenueCell
+          revenue={results.current?.broadcasts[row.name]?.revenue}
+          selection={{ broadcast: row.name }}
+          what={`from ${broadcastTitleOf(row)}`}
+        />
+      );
+    columns.push({ key: "revenue", title: "Revenue", number: true, render });
+  }
+
   return (
     <Page
       title="Broadcasts"

@@ -1,7 +1,7 @@
 // The part of a journey's page below its canvas: experiments, other exits, versions and code.
 import { Link } from "../../routing";
 import type { Journey } from "../../document/model";
-import { buttonClass, EmptyState, Panel } from "../../components";
+import { buttonClass, EmptyState, Panel, useDeveloperMode } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { toStatusKeyword } from "../../api";
@@ -29,6 +29,7 @@ export default function JourneyDetails({
   report,
 }: JourneyDetailsProps) {
   const seesReports = useCan("reports.read");
+  const isDeveloper = useDeveloperMode();
   const ends = new Set(journey?.stages.filter((one) => one.end !== undefined).map((one) => one.name));
   const elsewhere = (report?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
   return (
@@ -59,7 +60,7 @@ export default function JourneyDetails({
         </Panel>
       )}
       {info && info.versions.length > 1 && <VersionsPanel workspace={workspace} title={title} journey={info} />}
-      {journey && (
+      {journey && isDeveloper && (
         <details>
           <summary>Code, {pluralise(text.trimEnd().split("\n").length, "line")}</summary>
           <Panel flush>

@@ -1,4 +1,4 @@
-// A journey's goal, and how many executions reached it.
+// Says what a journey's goal is. The page's headline has its rate.
 import type { ReportResponse } from "../../api";
 import { type GetGoalResponse, rateWarnings } from "../../api/analytics/goals";
 import type { ReadState } from "../../api/core/read";
@@ -6,25 +6,19 @@ import type { GoalCounts } from "../../api/generated/sojourn/v1/results_pb";
 import { stageTitle } from "../../api/journeys/journey";
 import { useWording } from "../../api/signals/wording";
 import { MutedText, Notice, Panel, ReadResult } from "../../components";
-import { Figure, FigureList } from "../../components/figure-list";
 import { spellOutDuration } from "../../document/duration";
 import type { Journey } from "../../document/model";
 import { signalGoalLabel } from "../../document/wording/sentences";
-import { formatNumber, formatPercent, pluralise } from "../../format/numbers";
+import { pluralise } from "../../format/numbers";
 import { toSentence } from "../../format/states";
 import style from "./goal.module.css";
 
-const GoalFigures = ({ counts: { executions, reached, reachedBeforeMessage, pending } }: { counts: GoalCounts }) => (
-  <FigureList>
-    <Figure
-      title="Reached the goal"
-      value={formatPercent(reached, executions)}
-      note={`${formatNumber(reached)} of ${pluralise(executions, "entry", "entries")}`}
-    />
-    <Figure title="Before any message" value={formatNumber(reachedBeforeMessage)} note="not in the rate" />
-    {pending > 0n && <Figure title="Still open" value={formatNumber(pending)} note="may yet reach the goal" />}
-  </FigureList>
-);
+/** The entries that the page's headline rate leaves out. */
+function describeUncounted({ reachedBeforeMessage, pending }: GoalCounts): string {
+  const early = `${pluralise(reachedBeforeMessage, "entry", "entries")} reached it before any message, which the rate does not count.`;
+  const open = `${pluralise(pending, "entry", "entries")} may yet reach it.`;
+  return [reachedBeforeMessage > 0n && early, pending > 0n && open].filter(Boolean).join(" ");
+}
 
 interface SignalGoalProps {
   workspace: string;
@@ -37,6 +31,8 @@ function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
   const wording = useWording(workspace, undefined);
   const { goal } = results;
   if (!goal) return null;
+
+  const uncounted = counts && describeUncounted(counts);
   return (
     <div className={style.stack}>
       <p>
@@ -48,7 +44,7 @@ function SignalGoalResults({ workspace, results, counts }: SignalGoalProps) {
           {toSentence(warning)}
         </Notice>
       ))}
-      {counts && <GoalFigures counts={counts} />}
+      {uncounted && <MutedText>{uncounted}</MutedText>}
     </div>
   );
 }

@@ -7,6 +7,7 @@ import {
   buttonClass,
   type Column,
   EmptyState,
+  MutedText,
   Page,
   Panel,
   ReadResult,
@@ -14,17 +15,25 @@ import {
   Table,
   Time,
 } from "../../components";
-import { ConversionRate, EntryTrend } from "../../components/journey-cells";
+import { ConversionRate } from "../../components/journey-cells";
 import { RevenueCell } from "../../revenue/amounts";
 import { ResultsStatus } from "../../revenue/status";
-import { CurrentStages } from "../../steps/stage-bar";
-import { pluralise, formatNumber } from "../../format/numbers";
+import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
 import { journeyTitle, humaniseId } from "../../format/states";
-import { call, type Draft, type JourneyInfo, Journeys, useApiQuery, useRead, useReports } from "../../api";
+import {
+  call,
+  type Draft,
+  type JourneyInfo,
+  Journeys,
+  type ReportResponse,
+  useApiQuery,
+  useRead,
+  useReports,
+} from "../../api";
 import { useCan } from "../../api/access/can";
-import { countedDays, periodCount, useDailyCounts } from "../../api/analytics/daily";
 import { useSuccessRates } from "../../api/analytics/goals";
 import { hasRevenue, useResults } from "../../api/analytics/results";
+import { trackedCount } from "../../api/messaging/tracking";
 import { ChangeStateDialog } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";
@@ -57,6 +66,18 @@ const draftColumns = (workspace: string): Column<Draft>[] => [
   { key: "by", title: "By", render: ({ actor }) => actor },
 ];
 
+/** The counts of all of a journey's emails; undefined unless it has sent one. */
+function emailTotals(report: ReportResponse | undefined) {
+  const emails = report?.messages.filter(({ kind, sent }) => kind === "email" && sent > 0n) ?? [];
+  if (emails.length === 0) return undefined;
+  const tracked = emails.filter(({ untracked }) => !untracked);
+  return {
+    sent: emails.reduce((sum, { sent }) => sum + sent, 0n),
+    tracked: tracked.reduce((sum, email) => sum + trackedCount(email), 0n),
+    clicked: tracked.reduce((sum, { clicked }) => sum + clicked, 0n),
+  };
+}
+
 export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute, { page: "journeys" }> }) {
   const { workspace } = place;
   const read = useRead(Journeys.method.list, { workspace });
@@ -70,11 +91,9 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
   const fresh = drafts.filter((draft) => !journeys.some(({ name }) => name === draft.journey));
   const [changing, setChanging] = useState<JourneyInfo>();
   const mayPublish = useCan("journeys.publish");
-  const daily = useDailyCounts(workspace, 30).data;
   const results = useResults({ workspace }).data;
   const hidden = [
-    ...(useCan("reports.read") ? [] : ["stages", "converted"]),
-    ...(daily ? [] : ["trend"]),
+    ...(useCan("reports.read") ? [] : ["sent", "clicked", "converted"]),
     ...(hasRevenue(results) ? [] : ["revenue"]),
   ];
   const columns: Column<JourneyInfo>[] = [
@@ -131,18 +150,24 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
       ),
     },
     {
-      key: "stages",
-      title: "Current stages",
+      key: "sent",
+      title: "Sent",
+      number: true,
       render: ({ name }) => {
-        const report = reports.get(name);
-        return report && <CurrentStages journey={name} stages={report.stages} />;
+        const emails = emailTotals(reports.get(name));
+        return emails ? formatNumber(emails.sent) : "–";
       },
     },
     {
-      key: "trend",
-      title: "Entries, 30 days",
-      render: ({ name }) =>
-        daily && <EntryTrend entries={countedDays(daily).map((day) => Number(periodCount(day, "entered", name)))} />,
+      key: "clicked",
+      title: "Clicked",
+      number: true,
+      render: ({ name }) => {
+        const emails = emailTotals(reports.get(name));
+        if (!emails) return "–";
+        if (emails.tracked === 0n) return <MutedText>Not tracked</MutedText>;
+        return `${formatNumber(emails.clicked)} (${formatPercent(emails.clicked, emails.tracked)})`;
+      },
     },
     {
       key: "converted",
@@ -152,7 +177,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
     },
     {
       key: "revenue",
-      title: "Revenue, all time",
+      title: "Revenue",
       number: true,
       render: (journey) => (
         <RevenueCell
@@ -167,19 +192,14 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
     <Page
       title="Journeys"
       named="Journeys"
-      beside={read.data && pluralise(journeys.length, "journey")}
+      beside={read.data && `${pluralise(journeys.length, "journey")} · figures for all time`}
       actions={
-        <>
-          <Link to={{ page: "templates" }} className={buttonClass()}>
-            Email templates
-          </Link>
-          <Link
-            to={{ page: "new-journey" }}
-            className={buttonClass({ look: journeys.length > 0 ? "primary" : undefined })}
-          >
-            New journey
-          </Link>
-        </>
+        <Link
+          to={{ page: "new-journey" }}
+          className={buttonClass({ look: journeys.length > 0 ? "primary" : undefined })}
+        >
+          New journey
+        </Link>
       }
     >
       {journeys.length > 0 && <ResultsStatus results={results} />}

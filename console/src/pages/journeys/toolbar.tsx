@@ -1,6 +1,6 @@
 // The view options and analytics links above a journey's canvas.
 import { navigate, Link, type WorkspaceRoute, type JourneyMetric, type JourneyView } from "../../routing";
-import { ChoiceGroup, Picker } from "../../components";
+import { ChoiceGroup, Picker, useDeveloperMode } from "../../components";
 import { formatDate } from "../../format/times";
 import type { JourneyInfo } from "../../api";
 import { useCan } from "../../api/access/can";
@@ -12,6 +12,12 @@ const metricLabels: (readonly [JourneyMetric, string])[] = [
   ["flow", "Flow"],
 ];
 
+const viewLabels: (readonly [JourneyView, string])[] = [
+  ["steps", "Steps"],
+  ["drawing", "Stages"],
+  ["table", "Table"],
+];
+
 export type JourneyRoute = Extract<WorkspaceRoute, { page: "journey" }>;
 
 interface ToolbarProps {
@@ -19,23 +25,22 @@ interface ToolbarProps {
   show: JourneyMetric;
   as: JourneyView;
   info: JourneyInfo | undefined;
+  /** Whether the journey can be drawn as steps. */
+  hasSteps: boolean;
 }
 
-export function Toolbar({ place, show, as, info }: ToolbarProps) {
+export function Toolbar({ place, show, as, info, hasSteps }: ToolbarProps) {
   const { name, version } = place;
   const seesReports = useCan("reports.read");
   const seesPaths = useCan("paths.read");
+  const offersStages = useDeveloperMode() || !hasSteps || as === "drawing";
   const [newest, before] = (info?.versions ?? []).map((one) => one.version).toSorted((a, b) => b - a);
   return (
     <div className={style.bar}>
       <ChoiceGroup
         label="View"
         value={as}
-        options={[
-          ["steps", "Steps"],
-          ["drawing", "Stages"],
-          ["table", "Table"],
-        ]}
+        options={viewLabels.filter(([view]) => view !== "drawing" || offersStages)}
         choose={(next) => navigate({ ...place, as: next }, true)}
       />
       {seesReports && as !== "steps" && (
