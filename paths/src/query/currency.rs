@@ -31,7 +31,7 @@ impl Query {
     }
 
     /// Whether the query adds up money without selecting a currency or grouping by it.
-    pub(crate) fn may_mix_currencies(&self) -> bool {
+    pub fn may_mix_currencies(&self) -> bool {
         let mut axes = self.pivot_axes().filter_map(|axis| axis.property());
         self.measure.as_deref().is_some_and(is_money_property)
             && self.currency.is_none()

@@ -1,12 +1,13 @@
 //! A shop's orders count from the moment that it is connected, with no options set.
 
 use super::past_orders::{SECRET, deliver, run};
+use crate::support::{customer, ensure_contains, send, signal};
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::Client;
 use sojourn_client::wire::GetResultsRequest;
+use sojourn_client::{Client, Paths};
 use std::time::Duration;
 
 /// Waits until the workspace has this main currency and revenue.
@@ -57,4 +58,28 @@ async fn a_shops_first_order_counts_and_sets_the_main_currency() -> Result<()> {
     run(&server, "signal meaning purchases shopify").await?;
     run(&server, "signal meaning currency auto").await?;
     expect_revenue(&client, "JPY: 4000 JPY").await.context("after clearing the choice")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_path_report_without_a_currency_keeps_to_one() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = server.client()?;
+    for (who, amount, currency) in [("ann", 10, "EUR"), ("bo", 15, "EUR"), ("cy", 700, "JPY")] {
+        let data = json!({ "amount": amount, "currency": currency });
+        send(&client, signal("shop.paid", &customer(who), who).data(&data)?).await?;
+    }
+    let report = async |names: &str| {
+        let response = client.path_report(names, r#"{"measure": "event.amount"}"#, Paths::All);
+        anyhow::Ok(serde_json::from_str::<Value>(&response.await?.report)?)
+    };
+
+    let totals = report("totals").await?;
+    ensure!(totals["value"]["sum"] == 25.0, "the most common currency: {totals}");
+    ensure_contains(&report("totals,warnings").await?.to_string(), "they add up to 700 JPY")?;
+
+    run(&server, "signal meaning currency jpy").await?;
+    until("the main currency applies", Duration::from_secs(30), async || {
+        Ok((report("totals").await?["value"]["sum"] == 700.0).then_some(()))
+    })
+    .await
 }

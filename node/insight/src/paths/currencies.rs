@@ -1,69 +1,62 @@
 //! Limits a report that would add up several currencies to one.
 
-use super::{PathsService, reports};
+use super::{PathsService, parse_query, reports};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::report::types::WarningRow;
 use sojourn_proto::v1;
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// The warning of a report that adds up several currencies. Its name lists them, the most common
 /// first.
 pub(crate) const MIXED_CURRENCIES_KIND: &str = "mixed_currencies";
 
-/// Computes a report, and computes it again in one currency if it has found several.
-pub(super) async fn report_in_one_currency(
+/// Adds a currency to a request whose report would otherwise add up several.
+///
+/// # Errors
+/// The paths cannot be read. An invalid request is left for the report itself to refuse.
+pub(super) async fn select_currency(
     api: &PathsService,
     call: &CallContext,
-    space: &str,
-    mut request: v1::PathReportRequest,
-) -> Result<v1::PathReportResponse, Status> {
-    let response = reports::report(api, call, request.clone()).await?;
-    if !select_currency(api, space, &mut request, &response) {
-        return Ok(response);
-    }
-    reports::report(api, call, request).await
-}
-
-/// Like [`report_in_one_currency`], for several reports.
-pub(super) async fn reports_in_one_currency(
-    api: &PathsService,
-    call: &CallContext,
-    space: &str,
-    mut request: v1::PathReportsRequest,
-) -> Result<v1::PathReportsResponse, Status> {
-    let computed = reports::reports(api, call, request.clone(), &[]).await?;
-    let mut has_changed = false;
-    for (one, result) in request.reports.iter_mut().zip(&computed.results) {
-        if let Some(response) = &result.response {
-            has_changed |= select_currency(api, space, one, response);
-        }
-    }
-    if !has_changed {
-        return Ok(computed);
-    }
-    reports::reports(api, call, request, &[]).await
-}
-
-/// Adds a currency to a request whose `response` mixes several, and returns whether it did.
-fn select_currency(
-    api: &PathsService,
     space: &str,
     request: &mut v1::PathReportRequest,
-    response: &v1::PathReportResponse,
-) -> bool {
-    let view = api.catalog.newest_view();
-    let main_currency = view.workspace_or_empty(space).purchase_rules.main_currency();
-    let Some(currency) = choose_currency([response], main_currency.as_slice()) else {
-        return false;
+) -> Result<(), Status> {
+    if !parse_query(&request.config).is_ok_and(|query| query.may_mix_currencies()) {
+        return Ok(());
+    }
+
+    let report = with_warnings(&request.report);
+    let trial = v1::PathReportRequest { workspace: space.to_owned(), report, ..request.clone() };
+    let response = match reports::report(api, call, trial).await {
+        Ok(response) => response,
+        Err(status) if matches!(status.code(), Code::InvalidArgument | Code::NotFound) => {
+            return Ok(());
+        }
+        Err(status) => return Err(status),
     };
 
-    // The configuration has been validated, so it is either an object or empty.
-    let mut config: Map<String, Value> = serde_json::from_str(&request.config).unwrap_or_default();
-    config.insert("currency".to_owned(), currency.into());
-    request.config = Value::Object(config).to_string();
-    true
+    let view = api.catalog.newest_view();
+    let main_currency = view.workspace_or_empty(space).purchase_rules.main_currency();
+    if let Some(currency) = choose_currency([&response], main_currency.as_slice())
+        && let Ok(mut config) = serde_json::from_str::<Map<String, Value>>(&request.config)
+    {
+        config.insert("currency".to_owned(), currency.into());
+        request.config = Value::Object(config).to_string();
+    }
+    Ok(())
+}
+
+/// The names of some reports and of their warnings. A list that has them is unchanged, so that its
+/// result is cached for the request itself.
+fn with_warnings(names: &str) -> String {
+    match names {
+        "" => "all,warnings".to_owned(),
+        _ if names.contains(',') && names.split(',').any(|name| name == "warnings") => {
+            names.to_owned()
+        }
+        _ => format!("{names},warnings"),
+    }
 }
 
 /// If any of the reports mixes currencies, returns the first of the `preferred` ones that it has,

@@ -36,7 +36,8 @@ pub(crate) use table::{
     Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
-use currencies::{report_in_one_currency, reports_in_one_currency};
+use crate::limits;
+use currencies::select_currency;
 use disclosure::authorize_report;
 use prost::Message as _;
 use sojourn_journey::reports::marks::{Conditions, VariableSources};
@@ -179,13 +180,16 @@ impl PathsService {
     pub(crate) async fn report(
         &self,
         call: CallContext,
-        request: v1::PathReportRequest,
+        mut request: v1::PathReportRequest,
     ) -> Result<v1::PathReportResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
         authorize_report(self, &call, rpc::paths::Report::PATH, &space, &request)?;
         let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
-            Box::pin(async move { report_in_one_currency(&api, &call, &workspace, request).await })
+            Box::pin(async move {
+                select_currency(&api, &call, &workspace, &mut request).await?;
+                reports::report(&api, &call, request).await
+            })
         })
         .await
     }
@@ -193,7 +197,7 @@ impl PathsService {
     pub(crate) async fn reports(
         &self,
         call: CallContext,
-        request: v1::PathReportsRequest,
+        mut request: v1::PathReportsRequest,
     ) -> Result<v1::PathReportsResponse, Status> {
         let space = validate_workspace(&request.workspace)?.to_owned();
         for one in &request.reports {
@@ -201,7 +205,12 @@ impl PathsService {
         }
         let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
-            Box::pin(async move { reports_in_one_currency(&api, &call, &workspace, request).await })
+            Box::pin(async move {
+                for one in request.reports.iter_mut().take(limits::MAX_REPORTS_PER_REQUEST) {
+                    select_currency(&api, &call, &workspace, one).await?;
+                }
+                reports(&api, &call, request, &[]).await
+            })
         })
         .await
     }
