@@ -43,16 +43,17 @@ pub(super) fn decide_notice(
 
     let former = notice.former.iter().cloned().map(member_from_proto).collect();
     let members = account.members.entries_for_notice(entry.clone(), former);
-    let mut updated = account.members.clone();
-    if !members.is_empty() {
-        updated.update(&members);
-    }
-    if updated != account.members {
-        let change = AccountChange { members, ..AccountChange::default() };
-        return Ok(draft(state, "the account's members changed", change));
+    let change = AccountChange { members, ..AccountChange::default() };
+    let response = draft(state, "the account's members changed", change);
+    // The list drops an entry again if too many are waiting, or have left since.
+    if let Response::Decision(draft) = &response
+        && draft.changes.customer.members != account.members
+    {
+        return Ok(response);
     }
 
-    let status = updated.get(entry.member, entry.account).map_or(entry.status, |e| e.status);
+    let known = account.members.get(entry.member, entry.account);
+    let status = known.map_or(entry.status, |known| known.status);
     let answer = match status {
         MemberStatus::Waiting => Answer::Refused("the account is full".to_owned()),
         MemberStatus::Listed | MemberStatus::Left => Answer::Yes,

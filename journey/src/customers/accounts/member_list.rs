@@ -109,37 +109,31 @@ impl MemberList {
     /// Stores entries, gives any free places to those who have waited longest, and drops the
     /// entries that exceed the limits.
     pub fn update(&mut self, changed: &[MemberEntry]) {
-        let mut entries = self.entries().to_vec();
+        let entries = Arc::make_mut(self.0.get_or_insert_default());
         for entry in changed {
             match entries.binary_search_by_key(&entry.key(), MemberEntry::key) {
                 Ok(index) => entries[index] = entry.clone(),
                 Err(index) => entries.insert(index, entry.clone()),
             }
         }
-        entries.sort_by_key(|entry| (entry.version, entry.key()));
 
-        let count = |status| entries.iter().filter(|entry| entry.status == status).count();
-        let mut free_places =
-            limits::MAX_MEMBERS_PER_ACCOUNT.saturating_sub(count(MemberStatus::Listed));
-        let mut departures = count(MemberStatus::Left);
-        let mut waiting = 0;
-        entries.retain_mut(|entry| match entry.status {
-            MemberStatus::Listed => true,
-            MemberStatus::Waiting if free_places > 0 => {
-                free_places -= 1;
-                entry.status = MemberStatus::Listed;
-                true
-            }
-            MemberStatus::Waiting => {
-                waiting += 1;
-                waiting <= limits::MAX_MEMBERS_PER_ACCOUNT
-            }
-            MemberStatus::Left => {
-                departures -= 1;
-                departures < MAX_REMEMBERED_DEPARTURES
-            }
-        });
-        *self = MemberList::from_entries(entries);
+        let mut waiting = indexes_with_status(entries, MemberStatus::Waiting);
+        let mut departures = indexes_with_status(entries, MemberStatus::Left);
+        let listed_count = entries.len() - waiting.len() - departures.len();
+        let free_places = limits::MAX_MEMBERS_PER_ACCOUNT.saturating_sub(listed_count);
+        for index in take_oldest(entries, &mut waiting, free_places) {
+            entries[index].status = MemberStatus::Listed;
+        }
+
+        take_oldest(entries, &mut waiting, limits::MAX_MEMBERS_PER_ACCOUNT);
+        let excess = departures.len().saturating_sub(MAX_REMEMBERED_DEPARTURES);
+        let forgotten = take_oldest(entries, &mut departures, excess);
+        let mut dropped = [waiting, forgotten].concat();
+        dropped.sort_unstable();
+        for index in dropped.into_iter().rev() {
+            entries.remove(index);
+        }
+        self.0.take_if(|entries| entries.is_empty());
     }
 
     /// Adds the list of an account that is merged into this one.
@@ -161,4 +155,17 @@ impl MemberList {
         removed.update(&[]);
         removed
     }
+}
+
+fn indexes_with_status(entries: &[MemberEntry], status: MemberStatus) -> Vec<usize> {
+    (0..entries.len()).filter(|index| entries[*index].status == status).collect()
+}
+
+/// Removes and returns the `count` indexes whose entries have the lowest versions.
+fn take_oldest(entries: &[MemberEntry], indexes: &mut Vec<usize>, count: usize) -> Vec<usize> {
+    if (1..indexes.len()).contains(&count) {
+        indexes.select_nth_unstable_by_key(count, |index| (entries[*index].version, *index));
+    }
+    let count = count.min(indexes.len());
+    indexes.drain(..count).collect()
 }

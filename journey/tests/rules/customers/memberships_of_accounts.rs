@@ -154,6 +154,19 @@ fn a_delayed_notice_does_not_bring_back_someone_who_left_or_was_merged() {
 }
 
 #[test]
+fn adding_the_thousandth_member_copies_no_other_entry() {
+    let with_role =
+        |member| MemberEntry { role: "buyer".to_owned(), ..entry(member, 1, MemberStatus::Listed) };
+    let mut list = MemberList::from_entries((1..1_000).map(with_role).collect());
+    let roles = |list: &MemberList| Vec::from_iter(list.listed().map(|one| one.role.as_ptr()));
+    let before = roles(&list);
+
+    notify(&mut list, entry(1_000, 2, MemberStatus::Waiting), Vec::new());
+    let after = roles(&list);
+    assert_eq!((after.len(), &after[..999]), (1_000, &before[..]));
+}
+
+#[test]
 fn a_merged_member_keeps_their_place_in_a_full_account() {
     let members = (0..1_000).map(|member| entry(member, 1, MemberStatus::Listed));
     let mut list = MemberList::from_entries(members.collect());
