@@ -47,7 +47,7 @@ pub fn results_to_proto(results: &CustomerResults) -> stored::CustomerResults {
         orders: (!results.orders.is_empty()).then_some(orders),
         runs: (!results.runs.is_empty()).then_some(runs),
         folded: folded::to_proto(&results.folded),
-        folded_keys: results.folded_keys.iter().copied().collect(),
+        folded_keys: results.folded_keys.as_slice().to_vec(),
     }
 }
 

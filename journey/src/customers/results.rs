@@ -11,6 +11,7 @@ mod credit;
 mod definitions;
 mod facts;
 mod folded;
+mod folded_keys;
 mod goals;
 mod ledger;
 mod order;
@@ -26,6 +27,7 @@ pub use credit::{CLICK_WINDOW, Credit, CreditRule, EmailStep, OPEN_WINDOW, SEND_
 pub use definitions::ResultDefinitions;
 pub use facts::{ResultFact, SentEmail};
 pub use folded::{Folded, FoldedRevenue, FoldedRuns, MAX_FOLDED_KEYS, MAX_GOAL_RUNS, MAX_ORDERS};
+pub use folded_keys::FoldedKeys;
 pub use goals::{JourneyGoal, RunOutcome, RunRecord};
 pub(crate) use ledger::change_for_signal;
 pub use order::{Order, OrderReport, OrderState, Reported, from_millionths, to_millionths};
@@ -36,7 +38,6 @@ pub use sums::{GoalRow, ResultSums, RevenueRow, count_difference};
 
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The orders and goal runs in a customer's record.
@@ -51,13 +52,13 @@ pub struct CustomerResults {
     /// The latest event time of a signal that met any goal's condition. An entry after it needs no
     /// history.
     pub last_goal_signal_at: Option<Time>,
-    /// Oldest first.
-    pub orders: Vec<Order>,
+    /// Oldest first. Each turn copies the list, but shares the orders that it does not change.
+    pub orders: Vec<Arc<Order>>,
     /// In order of entry.
     pub runs: Vec<RunRecord>,
     pub folded: Folded,
     /// The hashes of the folded orders' IDs, so that none counts again.
-    pub folded_keys: BTreeSet<u64>,
+    pub folded_keys: FoldedKeys,
 }
 
 impl CustomerResults {
@@ -102,10 +103,12 @@ impl CustomerResults {
     fn absorb(&mut self, other: &CustomerResults) {
         self.last_goal_signal_at = self.last_goal_signal_at.max(other.last_goal_signal_at);
         self.folded.add(&other.folded);
-        self.folded_keys.extend(&other.folded_keys);
+        let keys = [self.folded_keys.as_slice(), other.folded_keys.as_slice()].concat();
+        self.folded_keys = FoldedKeys::from_iter(keys);
 
         let ours = std::mem::take(&mut self.orders);
-        self.orders = ledger::join_all(ours.into_iter().chain(other.orders.iter().cloned()));
+        let both = ours.into_iter().chain(other.orders.iter().cloned());
+        self.orders = ledger::join_all(both.map(Arc::unwrap_or_clone));
         self.orders.retain(|order| !order.is_among(&self.folded_keys));
 
         for theirs in &other.runs {

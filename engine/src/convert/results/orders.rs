@@ -6,6 +6,7 @@ use sojourn_journey::customers::results::{Credit, EmailStep, Order, OrderState, 
 use sojourn_journey::data::identifier::{ExecutionId, slot_hash};
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::OrderColumns;
+use std::sync::Arc;
 use std::vec::IntoIter;
 
 // The flags of a row. Those of a usual order fit in one byte.
@@ -44,7 +45,7 @@ fn flags_of(order: &Order) -> u32 {
     ])
 }
 
-pub(super) fn to_columns(orders: &[Order], tables: &mut Tables) -> OrderColumns {
+pub(super) fn to_columns(orders: &[Arc<Order>], tables: &mut Tables) -> OrderColumns {
     let mut columns = OrderColumns::default();
     let mut placed = TimeCursor::default();
     for order in orders {
@@ -99,7 +100,7 @@ fn write_credit(credit: &Credit, tables: &mut Tables, to: &mut Vec<u32>) {
 }
 
 /// Returns `None` if a column is too short.
-pub(super) fn from_columns(columns: OrderColumns, tables: &Tables) -> Option<Vec<Order>> {
+pub(super) fn from_columns(columns: OrderColumns, tables: &Tables) -> Option<Vec<Arc<Order>>> {
     let mut reader = OrderReader {
         tables,
         placed: TimeCursor::default(),
@@ -119,7 +120,7 @@ pub(super) fn from_columns(columns: OrderColumns, tables: &Tables) -> Option<Vec
     };
     let mut orders = Vec::with_capacity(columns.ids.len());
     for id in columns.ids {
-        orders.push(reader.read(id)?);
+        orders.push(Arc::new(reader.read(id)?));
     }
     Some(orders)
 }

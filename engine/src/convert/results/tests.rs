@@ -73,11 +73,11 @@ fn stored_bytes(results: &CustomerResults) -> usize {
 #[test]
 fn an_order_takes_at_most_60_bytes_and_a_goal_run_30() {
     const COUNT: i64 = 50;
-    let per_row = |orders, runs| {
+    let per_row = |orders: Vec<Order>, runs| {
         let results = CustomerResults {
             fingerprint: u64::MAX,
             main_currency: "EUR".to_owned(),
-            orders,
+            orders: orders.into_iter().map(Arc::new).collect(),
             runs,
             ..CustomerResults::default()
         };
@@ -120,7 +120,7 @@ fn unusual_results() -> CustomerResults {
         total: Some(-1),
         ..unpaid.clone()
     };
-    let orders = vec![
+    let orders: Vec<Order> = vec![
         refund_only.into(),
         order(0, "a".to_owned(), Some("b".to_owned())),
         Order { credit: Some(credit(CreditRule::Sent, None)), ..unpaid.into() },
@@ -145,9 +145,9 @@ fn unusual_results() -> CustomerResults {
     let mut results = CustomerResults {
         needs_recount: true,
         last_goal_signal_at: Some(Time(0)),
-        orders,
+        orders: orders.into_iter().map(Arc::new).collect(),
         runs,
-        folded_keys: [1, u64::MAX].into(),
+        folded_keys: [1, u64::MAX].into_iter().collect(),
         ..CustomerResults::default()
     };
     let folded = &mut results.folded;
@@ -168,9 +168,11 @@ fn a_stored_change_turns_one_record_into_the_other() {
     assert!(stored_bytes(&unusual) > 0);
 
     let usual = CustomerResults {
-        orders: vec![order(0, "a".to_owned(), None), order(1, "c".to_owned(), None)],
+        orders: [order(0, "a".to_owned(), None), order(1, "c".to_owned(), None)]
+            .map(Arc::new)
+            .into(),
         runs: vec![run(0, Some("x")), run(9, None)],
-        folded_keys: [1, 2].into(),
+        folded_keys: [1, 2].into_iter().collect(),
         ..CustomerResults::default()
     };
     let states = [None, Some(Arc::new(unusual)), Some(Arc::new(usual))];

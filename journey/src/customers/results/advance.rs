@@ -89,11 +89,11 @@ impl Update<'_> {
         Arc::make_mut(results.get_or_insert_with(|| CustomerResults::new(self.definitions).into()))
     }
 
-    fn orders(&self) -> &[Order] {
+    fn orders(&self) -> &[Arc<Order>] {
         self.results().map_or(&[], |results| &results.orders)
     }
 
-    fn orders_before(&self) -> &[Order] {
+    fn orders_before(&self) -> &[Arc<Order>] {
         self.before.map_or(&[], |results| &results.orders)
     }
 
@@ -227,7 +227,7 @@ impl Update<'_> {
         }
 
         let purchase = purchase_of(self.definitions, signal, at);
-        let entry_in = |orders: &'_ [Order]| {
+        let entry_in = |orders: &'_ [Arc<Order>]| {
             orders.iter().position(|one| purchase.as_ref().is_some_and(|own| one.is_same_as(own)))
         };
         if entry_in(self.orders()).is_some_and(|index| !goal.accepts(&self.orders()[index])) {

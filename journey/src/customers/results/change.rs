@@ -38,12 +38,15 @@ impl ResultsChange {
         let (mut old_runs, new_runs) = differing_runs(&before.runs, &after.runs);
         old_runs.retain(|old| new_runs.iter().all(|new| new.execution != old.execution));
 
+        let (old_keys, new_keys) =
+            differing_rows(before.folded_keys.as_slice(), after.folded_keys.as_slice(), Ord::cmp);
+
         let replaces_folded = before.folded != after.folded;
         let changed = CustomerResults {
             orders: new_orders.into_iter().cloned().collect(),
             runs: new_runs.into_iter().cloned().collect(),
             folded: if replaces_folded { after.folded.clone() } else { Default::default() },
-            folded_keys: &after.folded_keys - &before.folded_keys,
+            folded_keys: new_keys.into_iter().copied().collect(),
             ..after.without_rows()
         };
         Some(Box::new(ResultsChange {
@@ -51,7 +54,7 @@ impl ResultsChange {
             replaces_folded,
             removed_orders: old_orders.iter().map(|order| order.id.clone()).collect(),
             removed_runs: old_runs.iter().map(|record| record.execution).collect(),
-            removed_keys: before.folded_keys.difference(&after.folded_keys).copied().collect(),
+            removed_keys: old_keys.into_iter().copied().collect(),
         }))
     }
 
@@ -78,8 +81,10 @@ impl ResultsChange {
                 && changed.orders.iter().all(|new| new.id != old.id)
         });
         results.orders.reserve_exact(changed.orders.len());
-        results.orders.extend_from_slice(&changed.orders);
-        results.orders.sort_by(|one, other| one.position().cmp(&other.position()));
+        for order in &changed.orders {
+            let index = results.orders.partition_point(|old| old.position() <= order.position());
+            results.orders.insert(index, order.clone());
+        }
 
         results.runs.retain(|old| {
             !self.removed_runs.contains(&old.execution)
@@ -93,16 +98,19 @@ impl ResultsChange {
             results.folded.clone_from(&changed.folded);
         }
         for key in &self.removed_keys {
-            results.folded_keys.remove(key);
+            results.folded_keys.remove(*key);
         }
-        results.folded_keys.extend(&changed.folded_keys);
+        results.folded_keys.extend(changed.folded_keys.as_slice().iter().copied());
     }
 }
 
 /// The rows that only the first of two lists has, and those that only the second has.
 type Differing<'a, T> = (Vec<&'a T>, Vec<&'a T>);
 
-pub(super) fn differing_orders<'a>(old: &'a [Order], new: &'a [Order]) -> Differing<'a, Order> {
+pub(super) fn differing_orders<'a>(
+    old: &'a [Arc<Order>],
+    new: &'a [Arc<Order>],
+) -> Differing<'a, Arc<Order>> {
     differing_rows(old, new, |one, other| one.position().cmp(&other.position()))
 }
 

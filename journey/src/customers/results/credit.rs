@@ -13,6 +13,7 @@ use crate::data::identifier::ExecutionId;
 use crate::data::signal::{Identifier, Signal};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
+use std::sync::Arc;
 
 const DAY_SECONDS: i64 = 86_400;
 /// How long after a click an order counts for the email. No rule has a longer window.
@@ -160,10 +161,10 @@ impl Claims {
         near.filter(|claim| claim.wins(order)).max()
     }
 
-    pub fn credit(&self, orders: &mut [Order]) {
+    pub fn credit(&self, orders: &mut [Arc<Order>]) {
         for order in orders {
             if let Some(winner) = self.winner(order) {
-                order.credit = Some(winner.clone());
+                Arc::make_mut(order).credit = Some(winner.clone());
             }
         }
     }

@@ -116,7 +116,8 @@ impl Customer {
         at: Occurrence,
     ) -> Option<&Order> {
         let purchase = purchase_of(definitions, signal, at)?;
-        self.results.as_ref()?.orders.iter().find(|order| order.is_same_as(&purchase))
+        let mut orders = self.results.as_ref()?.orders.iter().map(|order| &**order);
+        orders.find(|order| order.is_same_as(&purchase))
     }
 }
 

@@ -6,6 +6,7 @@ use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The change that a signal with this event time makes to a customer's orders, if any.
 pub(crate) fn change_for_signal(
@@ -26,7 +27,7 @@ pub(crate) fn change_for_signal(
     for entry in &known {
         order.join(entry);
     }
-    if known == [&order] {
+    if matches!(known.as_slice(), [only] if ***only == order) {
         return None;
     }
 
@@ -34,7 +35,7 @@ pub(crate) fn change_for_signal(
     let removed_orders = replaced.map(|entry| entry.id.clone()).collect();
     let changed = CustomerResults {
         main_currency: empty.main_currency.clone(),
-        orders: vec![order],
+        orders: vec![Arc::new(order)],
         ..results.without_rows()
     };
     Some(Box::new(ResultsChange {
@@ -45,7 +46,7 @@ pub(crate) fn change_for_signal(
 }
 
 /// Joins the entries that are about the same order, and sorts the result.
-pub(super) fn join_all(entries: impl IntoIterator<Item = Order>) -> Vec<Order> {
+pub(super) fn join_all(entries: impl IntoIterator<Item = Order>) -> Vec<Arc<Order>> {
     let mut joined: Vec<Option<Order>> = Vec::new();
     let mut indexes: BTreeMap<u64, usize> = BTreeMap::new();
     for mut entry in entries {
@@ -58,7 +59,7 @@ pub(super) fn join_all(entries: impl IntoIterator<Item = Order>) -> Vec<Order> {
         joined.push(Some(entry));
     }
 
-    let mut orders = Vec::from_iter(joined.into_iter().flatten());
+    let mut orders = Vec::from_iter(joined.into_iter().flatten().map(Arc::new));
     orders.sort_by(|one, other| one.position().cmp(&other.position()));
     orders
 }

@@ -3,6 +3,7 @@
 //! [Joining](Order::join) is commutative, associative and idempotent, so neither the order in which
 //! signals arrive nor their repetition matters.
 
+use super::FoldedKeys;
 use super::credit::{Credit, CreditRule};
 use crate::data::time::Time;
 use std::collections::BTreeSet;
@@ -151,8 +152,8 @@ impl Order {
         self.aliases.iter().copied().chain([key_hash(&self.id)])
     }
 
-    pub(super) fn is_among(&self, keys: &BTreeSet<u64>) -> bool {
-        !keys.is_empty() && self.keys().any(|key| keys.contains(&key))
+    pub(super) fn is_among(&self, keys: &FoldedKeys) -> bool {
+        !keys.is_empty() && self.keys().any(|key| keys.contains(key))
     }
 
     /// Whether the two have an ID in common.

@@ -41,7 +41,7 @@ pub fn recount(
         previous.rewind_reports(&mut reports);
     }
 
-    let mut kept = std::mem::take(&mut results.orders);
+    let mut kept = Vec::from_iter(results.orders.drain(..).map(Arc::unwrap_or_clone));
     forget_reproducible_values(&mut kept, &reports);
     let reported = reports.iter().flatten().cloned().map(Order::from);
     results.orders = ledger::join_all(kept.into_iter().chain(reported));
@@ -74,7 +74,7 @@ fn keep_expired(
     for order in &previous.orders {
         let credit = order.credit.clone().filter(|credit| credit.at <= cutoff);
         if order.placed_at <= cutoff || credit.is_some() {
-            results.orders.push(Order { credit, ..order.clone() });
+            results.orders.push(Arc::new(Order { credit, ..Order::clone(order) }));
         }
     }
 
@@ -136,7 +136,7 @@ fn match_signals_to_orders<'a>(
     definitions: &ResultDefinitions,
     facts: &'a [ResultFact],
     reports: Vec<Option<OrderReport>>,
-    orders: &[Order],
+    orders: &[Arc<Order>],
 ) -> Vec<MatchedSignal<'a>> {
     let mut indexes: BTreeMap<u64, usize> = BTreeMap::new();
     for (index, order) in orders.iter().enumerate() {
@@ -198,7 +198,7 @@ impl GoalCount<'_> {
         }
     }
 
-    fn read_signals(&self, orders: &[Order]) -> GoalSignals {
+    fn read_signals(&self, orders: &[Arc<Order>]) -> GoalSignals {
         let mut found = GoalSignals::default();
         let mut accepted = Vec::new();
         let mut live_orders: BTreeSet<usize> = BTreeSet::new();
@@ -259,7 +259,7 @@ impl GoalCount<'_> {
         executions: impl Iterator<Item = ExecutionId> + Clone,
         found: &RunResult<'_>,
         signals: &GoalSignals,
-        orders: &mut [Order],
+        orders: &mut [Arc<Order>],
     ) {
         for (number, earned) in found.earned.iter().enumerate() {
             let index = signals.counted.iter().position(|one| std::ptr::eq(one, *earned));
@@ -282,7 +282,7 @@ impl GoalCount<'_> {
                 }
                 _ => None,
             });
-            let credit = &mut orders[order].credit;
+            let credit = &mut Arc::make_mut(&mut orders[order]).credit;
             *credit = credit.take().max(claims.max());
         }
     }

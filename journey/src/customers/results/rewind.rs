@@ -3,6 +3,7 @@
 use super::{CustomerResults, Order, OrderReport, RunOutcome, RunRecord};
 use crate::data::time::Time;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 impl CustomerResults {
     /// Caps the times at `now`, so that the next signal about an order is not taken for an old one.
@@ -11,7 +12,7 @@ impl CustomerResults {
         let cap = |time: &mut Time| *time = now.min(*time);
         self.last_goal_signal_at.iter_mut().for_each(cap);
 
-        for order in &mut self.orders {
+        for order in self.orders.iter_mut().map(Arc::make_mut) {
             cap(&mut order.placed_at);
             order.reported_state.iter_mut().for_each(|state| cap(&mut state.at));
             order.reported_total.iter_mut().for_each(|total| cap(&mut total.at));
@@ -44,7 +45,7 @@ impl CustomerResults {
     /// values must have been rewound.
     pub(super) fn rewind_reports(&self, reports: &mut [Option<OrderReport>]) {
         let by_id: BTreeMap<&str, &Order> =
-            self.orders.iter().map(|order| (order.id.as_str(), order)).collect();
+            self.orders.iter().map(|order| (order.id.as_str(), &**order)).collect();
         for report in reports.iter_mut().flatten() {
             let Some(order) = by_id.get(report.key.as_str()) else { continue };
             let state_at = order.reported_state.as_ref().map(|state| state.at);

@@ -1,7 +1,7 @@
 //! Summarises a customer's orders for expressions and for their page.
 
 use super::CustomerResults;
-use super::order::{Order, from_millionths};
+use super::order::from_millionths;
 use super::sums::RevenueRow;
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
@@ -37,7 +37,7 @@ impl CustomerResults {
             return &self.main_currency;
         }
         let purchases = self.orders.iter().filter(|order| order.counts());
-        purchases.map(Order::currency).rfind(|code| !code.is_empty()).unwrap_or_default()
+        purchases.map(|order| order.currency()).rfind(|code| !code.is_empty()).unwrap_or_default()
     }
 }
 
@@ -58,7 +58,7 @@ impl Customer {
             ..PurchaseSummary::default()
         };
 
-        let listed = results.orders.iter().filter_map(RevenueRow::of_order);
+        let listed = results.orders.iter().filter_map(|order| RevenueRow::of_order(order));
         for row in listed.chain(folded.revenue_rows()) {
             summary.count += row.orders;
             if is_main(row.currency, summary.currency) {

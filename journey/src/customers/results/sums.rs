@@ -92,7 +92,7 @@ pub fn count_difference(
 
     let sides = [(before, old_orders, old_runs, -1), (after, new_orders, new_runs, 1)];
     for (results, orders, runs, sign) in sides {
-        for row in orders.into_iter().filter_map(RevenueRow::of_order) {
+        for row in orders.into_iter().filter_map(|order| RevenueRow::of_order(order)) {
             sums.add_revenue(row, sign);
         }
         for row in runs.into_iter().filter_map(GoalRow::of_run) {

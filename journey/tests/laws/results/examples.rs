@@ -231,6 +231,20 @@ fn folded_orders_stay_in_the_totals_and_count_once() {
 }
 
 #[test]
+fn a_new_order_copies_none_of_the_customers_other_orders() {
+    let shop = Shop::open();
+    let numbered = |number: i64| order(&number.to_string(), "2", 2 * HOUR + number, "");
+    let mut record = reminded(&shop);
+    record.history.extend((0..500).map(numbered));
+    record.recount(None);
+
+    let before = record.orders().to_vec();
+    record.add([numbered(500)]);
+    let is_shared = |order| before.iter().any(|known| Arc::ptr_eq(known, order));
+    assert_eq!(record.orders().iter().filter(|order| !is_shared(*order)).count(), 1);
+}
+
+#[test]
 fn folded_runs_stay_in_the_totals() {
     let shop = Shop::open();
     let count = MAX_GOAL_RUNS as u32 + 2;

@@ -10,6 +10,7 @@ use sojourn_journey::data::identifier::ExecutionId;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::reports::goal::{GoalResult, GoalRun, Occurrence, distinct_signals};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 pub const APPLE_PROXY: &str = "Mozilla/5.0";
 const MILLIONTHS_PER_CENT: i64 = 10_000;
@@ -106,7 +107,7 @@ pub struct Line {
 
 pub type Ledger = BTreeMap<String, Line>;
 
-pub fn describe(orders: &[Order]) -> Ledger {
+pub fn describe(orders: &[Arc<Order>]) -> Ledger {
     let line = |order: &Order| Line {
         placed_at: order.is_placed.then_some(order.placed_at),
         state: order.state(),

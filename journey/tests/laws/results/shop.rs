@@ -252,7 +252,7 @@ impl Record<'_> {
         self.customer.results.as_deref()
     }
 
-    pub fn orders(&self) -> &[Order] {
+    pub fn orders(&self) -> &[Arc<Order>] {
         self.results().map_or(&[], |results| &results.orders)
     }
 

@@ -101,7 +101,8 @@ fn reaching_order<'r>(
     run: &RunRecord,
     at: Time,
 ) -> Option<&'r Order> {
-    let earlier = results.orders.iter().filter(|order| order.counts() && order.placed_at <= at);
+    let orders = results.orders.iter().map(|order| &**order);
+    let earlier = orders.filter(|order| order.counts() && order.placed_at <= at);
     earlier.max_by_key(|order| {
         let sender = order.credit.as_ref().and_then(|credit| credit.execution);
         (order.placed_at == at, sender == Some(run.execution), order.placed_at)

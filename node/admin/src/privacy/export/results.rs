@@ -7,7 +7,8 @@ use sojourn_journey::customers::results::{
 };
 
 pub(super) fn orders_to_json(customer: &Customer) -> Json {
-    customer.results.iter().flat_map(|results| &results.orders).map(order_to_json).collect()
+    let orders = customer.results.iter().flat_map(|results| &results.orders);
+    orders.map(|order| order_to_json(order)).collect()
 }
 
 fn order_to_json(order: &Order) -> Json {
