@@ -7,6 +7,7 @@
 
 pub(crate) mod page;
 pub mod recall;
+pub(crate) mod recent_decisions;
 pub(crate) mod run_events;
 
 use crate::convert::signal::signal_from_stored;

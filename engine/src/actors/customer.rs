@@ -20,6 +20,7 @@ mod erasing;
 mod eviction;
 mod fetch;
 mod history;
+mod history_cache;
 mod linking;
 mod member_email;
 mod migration;

@@ -30,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use tokio::sync::watch;
 
 /// History of all shards of this node.
@@ -61,6 +61,7 @@ pub struct Store {
     pub(super) time_orders: Mutex<HashMap<u16, TimeOrder>>,
     pub(super) shortened: AtomicU64,
     pub(super) scanned_records: AtomicU64,
+    read_records: AtomicU64,
     pub(super) faults: FaultTracker,
 }
 
@@ -218,6 +219,7 @@ impl Store {
             time_orders: Mutex::default(),
             shortened: AtomicU64::new(0),
             scanned_records: AtomicU64::new(0),
+            read_records: AtomicU64::new(0),
             faults,
         })
     }
@@ -283,6 +285,16 @@ impl Store {
         self.on_checkpoint_written(&mut writer, mark.up_to);
         self.update_receipt_filter(shard);
         Ok(())
+    }
+
+    /// How many stored or buffered records have been read for single customers since the store was
+    /// opened.
+    pub fn read_record_count(&self) -> u64 {
+        self.read_records.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn count_read_record(&self) {
+        self.read_records.fetch_add(1, Ordering::Relaxed);
     }
 
     /// All records of one customer from log index `from` on, in log order.

@@ -1,8 +1,8 @@
 //! Reads the decisions that an execution needs to [catch
 //! up](sojourn_journey::executions::catch_up).
 
+use super::recent_decisions::{RecentDecision, RecentDecisions};
 use super::{page, query_record};
-use crate::convert::signal::signal_from_stored;
 use crate::limits::MIN_TRUNCATED_TRACE_EVENTS;
 use crate::linking::Step;
 use crate::request::linking::Answer;
@@ -14,9 +14,8 @@ use sojourn_cluster::Executor;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::signal::Identifier;
 use sojourn_journey::data::time::Time;
-use sojourn_journey::executions::catch_up::{RecalledDecision, RecalledHistory};
-use sojourn_proto::stored::{PastPage, PastRequest, cause::Cause};
-use sojourn_proto::v1;
+use sojourn_journey::executions::catch_up::RecalledHistory;
+use sojourn_proto::stored::{PastPage, PastRequest};
 use std::time::Duration;
 use tokio::runtime::Handle;
 
@@ -51,7 +50,8 @@ pub fn fill_history_for_query(
         let result = Handle::current().block_on(tokio::time::timeout(MERGED_READ_TIMEOUT, read));
         result.map_err(|_| ReadError::Elsewhere)??;
     }
-    add_history_from_own_record(context, hash, record, &mut history)?;
+    let decided_after = history.window.decided_after;
+    add_history_from_own_record(context, hash, record, decided_after, &mut history)?;
     Ok(Some(history))
 }
 
@@ -86,7 +86,8 @@ fn has_merge_in_window(customer: &Customer, history: &RecalledHistory) -> bool {
     customer.links.linked.iter().any(|link| link.at > history.window.decided_after)
 }
 
-fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bool {
+/// Whether a record that was merged into the customer may have a signal that `history` needs.
+pub(crate) fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bool {
     has_merge_in_window(customer, history)
         && customer.activity.signals.iter().any(|(kind, times)| {
             times.last > history.window.lower_bound()
@@ -95,23 +96,26 @@ fn may_be_in_merged_record(customer: &Customer, history: &RecalledHistory) -> bo
         })
 }
 
-/// Adds the decisions of a committed record of this shard. Blocks.
+/// Adds the decisions of a committed record of this shard. Also returns all of them after the time
+/// `keep_after`, which is no later than the window, if they are worth keeping. Blocks.
 ///
 /// # Errors
 /// The history cannot be read.
-pub fn add_history_from_own_record(
+pub(crate) fn add_history_from_own_record(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
+    keep_after: Time,
     history: &mut RecalledHistory,
-) -> Result<(), ReadError> {
+) -> Result<Option<Box<RecentDecisions>>, ReadError> {
+    let mut kept = Some(Box::new(RecentDecisions::new(keep_after)));
     let mut next = Some(0);
     while let Some(from) = next {
-        let page = page::read(context, hash, record, &page_request(history, from))?;
-        add_page_to_history(history, &record.workspace, &record.customer.key, &page)?;
+        let page = page::read(context, hash, record, &page_request(keep_after, from))?;
+        add_page_to_history(history, &record.workspace, &record.customer.key, &page, &mut kept)?;
         next = page.next;
     }
-    Ok(())
+    Ok(kept.filter(|kept| kept.is_worth_keeping()))
 }
 
 /// Adds the decisions of the records that were merged into a customer, if they can matter.
@@ -132,28 +136,30 @@ pub async fn add_history_from_merged_records(
     for link in &customer.links.linked {
         let mut next = (link.at > decided_after).then_some(0);
         while let Some(from) = next {
-            let step = Step::Past(page_request(history, from));
+            let step = Step::Past(page_request(decided_after, from));
             let Answer::Past(page) =
                 query_record(context, workspace, &link.identifier, step).await?
             else {
                 return Err(ReadError::Elsewhere);
             };
-            add_page_to_history(history, workspace, &link.identifier, &page)?;
+            add_page_to_history(history, workspace, &link.identifier, &page, &mut None)?;
             next = page.next;
         }
     }
     Ok(())
 }
 
-fn page_request(history: &RecalledHistory, from: u64) -> PastRequest {
-    PastRequest { decided_after: Some(history.window.decided_after.0), from, ..Default::default() }
+fn page_request(decided_after: Time, from: u64) -> PastRequest {
+    PastRequest { decided_after: Some(decided_after.0), from, ..Default::default() }
 }
 
+/// Also adds the decisions to `kept`, which becomes `None` if they do not fit.
 fn add_page_to_history(
     history: &mut RecalledHistory,
     workspace: &str,
     key: &Identifier,
     page: &PastPage,
+    kept: &mut Option<Box<RecentDecisions>>,
 ) -> Result<(), ReadError> {
     for encoded in &page.decisions {
         let decision = Decision::decode(encoded)?;
@@ -161,21 +167,12 @@ fn add_page_to_history(
             continue;
         }
 
-        let is_needed = |sent: &v1::Signal| {
-            history.needs_signal(&sent.r#type, decision.occurred)
-                || history.needs_values_of(&sent.r#type, !sent.attributes.is_empty())
-        };
-        let signal = match decision.cause {
-            Cause::Signal(sent) if is_needed(&sent) => Some(signal_from_stored(sent)?),
-            _ => None,
-        };
-        let recalled = RecalledDecision {
-            at: decision.at,
-            signal: signal.as_ref(),
-            parts: &decision.parts,
-            replaced: &decision.replaced,
-        };
-        history.add_decision(key, &recalled);
+        let is_in_window = decision.at > history.window.decided_after;
+        let mut recent = RecentDecision::new(decision);
+        if is_in_window {
+            recent.add_to(history)?;
+        }
+        kept.take_if(|kept| !kept.push(recent, encoded.len()));
     }
     Ok(())
 }

@@ -5,6 +5,7 @@
 mod broadcasts;
 mod contact_policy;
 mod engine;
+mod growth;
 mod late_splits;
 mod order;
 mod partial;

@@ -1,7 +1,7 @@
 //! Property tests of results: a shard's sums equal those of its records, and counting afterwards
 //! gives the same results as counting live, without causing any action.
 
-mod shop;
+pub mod shop;
 
 use crate::engine::Engine;
 use crate::past::{customer, perform};

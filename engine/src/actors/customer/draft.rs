@@ -57,6 +57,8 @@ pub(super) struct DecisionDraft {
     pub record: Option<Box<CustomerState>>,
     /// Set if the input is the first click on a link in a broadcast's email.
     pub link_click: Option<Box<stored::LinkClick>>,
+    /// Whether to purge accounts' values even if the decision finishes no email.
+    pub purges: bool,
 }
 
 /// The cause of a housekeeping decision, which the owner makes without any input. A `passive`
@@ -137,6 +139,7 @@ impl AwakeCustomer {
         }
 
         self.state.advance(&decision);
+        self.state.cache.get_mut().add(&request.input, &decision, &bytes);
         self.state.load_status = match decision.erasure() {
             Some(_) => LoadStatus::ReloadAfter(id),
             None if decision.expires_by_age() => LoadStatus::ReloadAfter(id),

@@ -1,7 +1,9 @@
 //! Reads a customer's [earlier signals](crate::past), either for its own decisions or on behalf of
 //! the customer that it was merged into.
 
+use super::history_cache::further_back;
 use super::state::PendingState;
+use crate::past::recent_decisions::RecentDecisions;
 use crate::past::{PastSignalScan, page, recall};
 use crate::request::Reply;
 use crate::request::linking::Answer;
@@ -11,6 +13,7 @@ use sojourn_journey::customers::activity::{
     ActiveTimes, ActiveTimesCollector, Activity, ActivityWatchers, HistoryCollector,
 };
 use sojourn_journey::customers::audience::{Audiences, TallyBackfill};
+use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::executions::catch_up::RecalledHistory;
 use sojourn_proto::stored;
 use std::sync::Arc;
@@ -82,26 +85,70 @@ impl<'a> PastSignalReader<'a> {
         mut history: Box<RecalledHistory>,
     ) -> Result<Option<Box<RecalledHistory>>, Reply> {
         let state = self.state;
+        let window_start = history.window.decided_after;
+        let cached = state.cache.lock().decisions.take();
+        let keep_after = match cached {
+            Some(recent) if recent.decided_after <= window_start => {
+                return self.fill_from_cache(history, recent).await;
+            }
+            Some(_) => further_back(window_start, state.next_decision_time()),
+            None => window_start,
+        };
+
         state.await_decision(state.last_decision()).await;
         let record = state.record_with_trace()?;
         if !recall::may_have_needed_signal(&state.context, &record, &history) {
             return Ok(None);
         }
 
-        recall::add_history_from_merged_records(
-            &state.context,
-            &record.workspace,
-            &record.customer,
-            &mut history,
-        )
-        .await
-        .map_err(read_error_reply)?;
-        state
-            .read_blocking(move |shard, hash| {
-                recall::add_history_from_own_record(shard, hash, &record, &mut history)
-                    .map(|()| Some(history))
-            })
+        self.add_merged_history(&record.customer, &mut history).await?;
+        let reading = state.read_blocking(move |shard, hash| {
+            recall::add_history_from_own_record(shard, hash, &record, keep_after, &mut history)
+                .map(|recent| (history, recent))
+        });
+        let (history, recent) = reading.await?;
+        state.cache.lock().decisions = recent;
+        Ok(Some(history))
+    }
+
+    /// Like [`Self::read_catch_up_history`], if `recent` has all of the record's own decisions in the
+    /// window.
+    async fn fill_from_cache(
+        &self,
+        mut history: Box<RecalledHistory>,
+        mut recent: Box<RecentDecisions>,
+    ) -> Result<Option<Box<RecalledHistory>>, Reply> {
+        let state = self.state;
+        let Some(customer) = state.unerased_record().map(|record| &record.customer) else {
+            return Ok(None);
+        };
+        if !recent.has_needed_signal(&history)
+            && !recall::may_be_in_merged_record(customer, &history)
+        {
+            state.cache.lock().decisions = Some(recent);
+            return Ok(None);
+        }
+
+        self.add_merged_history(customer, &mut history).await?;
+        // This may parse many signals, which must not hold up the shard's other customers.
+        let filling = state.read_blocking(move |_, _| {
+            recent.add_to(&mut history)?;
+            Ok((history, recent))
+        });
+        let (history, recent) = filling.await?;
+        state.cache.lock().decisions = Some(recent);
+        Ok(Some(history))
+    }
+
+    async fn add_merged_history(
+        &self,
+        customer: &Customer,
+        history: &mut RecalledHistory,
+    ) -> Result<(), Reply> {
+        let PendingState { context, customer_key, .. } = self.state;
+        recall::add_history_from_merged_records(context, &customer_key.workspace, customer, history)
             .await
+            .map_err(read_error_reply)
     }
 
     /// Returns a page of this record's signals to the customer that it was merged into.

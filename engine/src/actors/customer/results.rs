@@ -2,6 +2,7 @@
 //! its turn, and the turn's orders get their credit and its goal runs their results afterwards.
 
 use super::draft::{DecisionDraft, add_origins};
+use super::history_cache::{EmailFacts, further_back};
 use super::past::read_error_reply;
 use super::state::PendingState;
 use crate::catalog::WorkspaceView;
@@ -170,10 +171,36 @@ impl<'a> ResultCounter<'a> {
             return self.recount(customer, new_facts).await;
         };
 
-        let mut scan = self.read(FactScan::for_emails(since, customer)).await?;
-        scan.facts.extend(new_facts);
-        results::credit_orders(self.workspace, before, customer, &scan.facts);
+        let is_import = new_facts
+            .iter()
+            .any(|fact| matches!(fact, ResultFact::Signal { signal, .. } if signal.history));
+        let mut emails = self.read_emails(since, customer).await?;
+        let known_count = emails.facts.len();
+        emails.facts.extend(new_facts);
+        results::credit_orders(self.workspace, before, customer, &emails.facts);
+
+        if is_import {
+            emails.facts.truncate(known_count);
+            self.state.cache.lock().emails = Some(emails);
+        }
         Ok(())
+    }
+
+    /// The emails, opens and clicks from `since` on, and perhaps earlier ones.
+    async fn read_emails(
+        &self,
+        since: Time,
+        customer: &Customer,
+    ) -> Result<Box<EmailFacts>, Reply> {
+        let catalog = self.state.context.view().position;
+        let cached = self.state.cache.lock().emails.take();
+        let since = match cached.filter(|emails| emails.catalog == catalog) {
+            Some(emails) if emails.since <= since => return Ok(emails),
+            Some(_) => further_back(since, self.state.next_decision_time()),
+            None => since,
+        };
+        let scan = self.read(FactScan::for_emails(since, customer)).await?;
+        Ok(Box::new(EmailFacts { since, catalog, facts: scan.facts }))
     }
 
     /// Recounts the customer if the decision adopts an offer, because either side's emails may have

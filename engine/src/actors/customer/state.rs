@@ -2,6 +2,7 @@
 //! applied.
 
 use super::draft::DecisionDraft;
+use super::history_cache::HistoryCache;
 use super::past::PastSignalReader;
 use crate::actors::session::LeaderSession;
 use crate::bugs;
@@ -21,6 +22,7 @@ use crate::shard::replica::link_record::RecordState;
 use crate::shard::replica::state::Lookup;
 use crate::shard::replica::tombstone;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use sojourn_journey::customers::activity::Activity;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::turn::{Changes, ExecutionCursor};
@@ -66,6 +68,8 @@ pub(super) struct PendingState {
     /// The summary of the customer's earlier signals, and the catalog position that it was read
     /// for.
     pub cached_activity: Option<(u64, Activity)>,
+    /// Only the customer's own turn takes this lock.
+    pub cache: Mutex<HistoryCache>,
     /// The record's own signals, including those not yet applied.
     signals: LatestSignals,
 }
@@ -82,6 +86,7 @@ impl PendingState {
             reloaded_bytes: None,
             load_status: LoadStatus::Woken,
             cached_activity: None,
+            cache: Mutex::default(),
             signals: LatestSignals::default(),
         }
     }
@@ -151,6 +156,7 @@ impl PendingState {
             &self.customer_key.workspace,
             &self.customer_key.key,
         );
+        self.cache = Mutex::default();
         let latest = bucket.iter().filter_map(|record| record.trace.last_time()).max();
         self.signals = LatestSignals::unknown_until(latest.map(Time));
     }
@@ -388,6 +394,7 @@ impl PendingState {
             catalog: self.context.view().position,
             record: None,
             link_click: None,
+            purges: false,
         }
     }
 

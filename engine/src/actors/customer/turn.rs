@@ -183,6 +183,7 @@ impl AwakeCustomer {
             catalog: view.position,
             record: None,
             link_click: None,
+            purges: false,
         }))
     }
 

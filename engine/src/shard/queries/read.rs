@@ -249,6 +249,7 @@ pub fn records_while(
         )
     };
     let mut f = |record: Record| -> Result<bool, ReadError> {
+        replica.history().count_read_record();
         match &trim {
             Some(trim) => trim.apply(record)?.map_or(Ok(true), &mut f),
             None => f(record),
