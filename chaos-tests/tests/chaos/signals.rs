@@ -15,6 +15,7 @@ mod hooks;
 mod hostile_cases;
 mod hostile_requests;
 mod hostile_signals;
+mod import_job;
 mod json_api;
 mod loan;
 mod meanings;
