@@ -60,6 +60,10 @@ pub enum Feature {
     FollowedRecords,
     /// The counts by day leave out runs that only block a later entry.
     UncountedBlockingRuns,
+    /// An email has several versions, of which each customer gets one.
+    EmailTests,
+    /// A broadcast is resent to those who did not click, or leaves out recent buyers.
+    BroadcastFilters,
 }
 
 impl Feature {
@@ -93,6 +97,8 @@ impl Feature {
             Self::RememberedSites => "remembering a shop's site",
             Self::TraceableMessageIds => "message IDs that name their execution",
             Self::UncountedBlockingRuns => "leaving out runs that only block an entry",
+            Self::EmailTests => "tests of an email",
+            Self::BroadcastFilters => "resending to those who did not click, or leaving out buyers",
             Self::FollowedRecords => "following a record across addresses",
         }
     }

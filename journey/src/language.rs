@@ -9,6 +9,7 @@ pub mod compiled;
 pub(crate) mod definition;
 pub mod document;
 pub mod email_extras;
+pub mod email_test;
 pub mod endpoint;
 pub mod expr;
 pub mod graph;

@@ -8,8 +8,8 @@ use crate::language::compiled::CompiledJourney;
 use crate::limits;
 use std::collections::BTreeMap;
 
-/// Divides customers between groups. A customer leaves a split stage in the decision that enters
-/// it.
+/// Divides customers between groups, which lead to stages or are the versions of an email. A
+/// customer leaves a split stage in the decision that enters it.
 #[derive(Debug)]
 pub struct Split {
     /// The experiment's name, which is unique within the journey.
@@ -41,12 +41,12 @@ pub struct Metric {
 /// One group of a split.
 #[derive(Debug)]
 pub struct Group {
-    /// The group's place, such as `stage/choose/split/0`.
+    /// The group's place, such as `stage/choose/split/0`, or that of its email.
     pub place: String,
     pub name: String,
     /// The group's share of new customers, in hundredths of a percent.
     pub share: u32,
-    /// The number of the stage that the group leads to.
+    /// The number of the stage that the group leads to. The version of an email moves nobody.
     pub to: usize,
     /// Whether this is the holdout (control) group.
     pub holdout: bool,
@@ -99,9 +99,9 @@ impl CompiledJourney {
         self
     }
 
-    /// The journey's splits, in the order of their stages.
+    /// The journey's splits, in the order of their stages, and then those of its tested emails.
     pub fn splits(&self) -> impl Iterator<Item = &Split> {
-        self.stages.iter().filter_map(|stage| stage.split.as_ref())
+        self.stages.iter().filter_map(|stage| stage.split.as_ref()).chain(&self.email_tests)
     }
 
     /// The signal types that the journey's goal and the metrics of its splits count.

@@ -201,6 +201,7 @@ impl ActionKind {
                 "internal",
                 "topic",
                 "only_in_stage",
+                "ab_test",
                 "await",
             ]),
             ActionKind::Signal => Some(&["to", "type", "data", "attributes", "await"]),

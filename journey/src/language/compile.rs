@@ -6,6 +6,7 @@ mod audience;
 mod date;
 mod email_extras;
 mod email_signals;
+mod email_test;
 mod entry;
 mod goal;
 mod idle;
@@ -27,10 +28,12 @@ mod wait;
 
 use crate::customers::contact::new_subscriber::NEW_SUBSCRIBER_TRIGGER;
 use crate::data::time::Time;
+use crate::executions::split::Split;
 use crate::feature::Feature;
 use crate::language::compiled::{CompiledJourney, Facts, LanguageUse};
 use crate::language::definition::{self, Location, Problems, Read};
 use crate::language::document;
+use crate::language::email_test::edit::tested_templates;
 use crate::language::expr::allowance;
 use crate::language::lint;
 use crate::language::outline::JourneyMetadata;
@@ -250,6 +253,11 @@ pub(crate) struct JourneyCompiler<'k> {
     topic: Option<String>,
     /// The source of the `owner` template, set once it has been compiled.
     owner: Option<definition::Prose>,
+    /// The names of the splits, and of the tests of emails that have been compiled.
+    split_names: BTreeSet<String>,
+    email_tests: Vec<Split>,
+    /// The templates of each tested email.
+    tested_templates: Vec<Vec<String>>,
 }
 
 impl<'k> JourneyCompiler<'k> {
@@ -283,6 +291,12 @@ impl<'k> JourneyCompiler<'k> {
             staying: false,
             topic: None,
             owner: None,
+            split_names: BTreeSet::new(),
+            email_tests: Vec::new(),
+            tested_templates: match known.defaults {
+                Defaults::Current => tested_templates(document),
+                Defaults::Earlier { .. } => Vec::new(),
+            },
         }
     }
 
@@ -345,6 +359,7 @@ impl<'k> JourneyCompiler<'k> {
             signal_goal,
             deadlines: deadlines?,
             on_move: on_move?,
+            email_tests: std::mem::take(&mut self.email_tests),
             identify_by,
             instance_key: match instance_key {
                 Some(key) => Some(key?),

@@ -44,6 +44,8 @@ pub struct CompiledJourney {
     pub deadlines: Vec<Deadline>,
     /// Actions that run on every move.
     pub on_move: Vec<Action>,
+    /// The split of each [tested email](crate::language::email_test).
+    pub email_tests: Vec<crate::executions::split::Split>,
     /// Order of precedence of identifier names.
     pub identify_by: Vec<String>,
     /// Distinguishes a customer's instances of the journey, such as their orders.

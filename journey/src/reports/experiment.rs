@@ -3,6 +3,7 @@
 //! The intervals form a confidence sequence (a normal mixture): they hold at all times together, so
 //! people may check the report as often as they like and stop at the first winner.
 
+pub mod emails;
 pub mod metric;
 
 use crate::data::draw::DRAW_BUCKETS;

@@ -44,6 +44,7 @@ use crate::executions::event::{Action, EventKind};
 use crate::executions::execution::{Execution, Status};
 use crate::language::compiled::CompiledJourney;
 use crate::language::document::LocatedValue;
+use crate::language::email_test::GROUPS;
 use crate::language::wait;
 use crate::language::yaml;
 use crate::linking::{MERGED_OUTCOME, Settings};
@@ -297,6 +298,10 @@ impl<'c> TestRun<'c> {
         let mut steps = test.value.steps.iter();
         if steps.any(|step| step.value.migrate.is_some() || step.value.history.is_some()) {
             simulation.keep_timelines();
+        }
+        // A test that names no version of a tested email expects the original.
+        for split in &compiled.email_tests {
+            simulation.choose_group(&compiled.name, &split.name, GROUPS[0]).map_err(here)?;
         }
         for (split, group) in &test.value.groups {
             simulation

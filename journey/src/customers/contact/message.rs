@@ -12,6 +12,7 @@ use crate::executions::execution::{Execution, Status};
 use crate::executions::migration::stage_named;
 use crate::language::action_kind::Destination;
 use crate::language::compiled::{Action, CompiledJourney, Stage};
+use crate::language::email_test::EmailVersion;
 use crate::language::lint::flow::{next_stages, reachable_stages};
 use crate::language::place::{Part, Place};
 use crate::language::template::html::{self, Token};
@@ -103,6 +104,8 @@ pub struct MessageOptions {
     pub has_extras: bool,
     /// Whether the email has `track: false`, `cc` or `bcc`.
     pub is_untracked: bool,
+    /// Set if the email is one version in a test.
+    pub version: Option<EmailVersion>,
 }
 
 impl MessageOptions {

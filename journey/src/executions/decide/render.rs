@@ -68,7 +68,7 @@ impl DecisionBuilder<'_> {
     /// list.
     pub(super) fn create_actions(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
-        for action in actions {
+        for action in self.choose_email_versions(actions, signal) {
             let number = self.state.next;
             let rendered = match self.missing_address(action, signal) {
                 Some(kind) => Err(ActionCreationError::NoAddress(kind)),

@@ -403,6 +403,7 @@ fn options_field(action: &Action) -> Field {
         call_topic: _,
         has_extras: _,
         is_untracked: _,
+        version: _,
     } = action.options;
     let only_in_stage = only_in_stage.or(lapses_if_overtaken.then_some(true));
     let flags = [

@@ -51,7 +51,10 @@ impl JourneyCompiler<'_> {
                 Some(compiled)
             })
             .collect();
-        actions.into_iter().collect()
+
+        let mut actions = actions.into_iter().collect::<Option<Vec<_>>>()?;
+        self.compile_email_tests(&mut actions, list);
+        Some(actions)
     }
 
     fn check_operation(&mut self, action: &Action, at: &Location) {

@@ -165,6 +165,7 @@ pub(super) fn generate_member_journey(
         signal_goal: None,
         deadlines: Vec::new(),
         on_move: Vec::new(),
+        email_tests: Vec::new(),
         identify_by: Vec::new(),
         instance_key: None,
         reentry: Reentry::AfterExit { wait: Span(0) },

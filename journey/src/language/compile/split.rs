@@ -39,9 +39,8 @@ impl JourneyCompiler<'_> {
 
     /// Checks the number of splits, and that each has its own name.
     pub(super) fn check_split_names(&mut self, journey: &definition::Journey) {
-        let mut names = BTreeSet::new();
         for split in journey.stages.iter().filter_map(|s| s.split.as_ref()) {
-            if !names.insert(&split.name.text) {
+            if !self.split_names.insert(split.name.text.clone()) {
                 self.problems.error_with_help(
                     &split.name.place,
                     format!("the split `{}` is defined twice", split.name.text),
@@ -49,7 +48,7 @@ impl JourneyCompiler<'_> {
                 );
             }
         }
-        self.check_limit(names.len(), MAX_LIST_ITEMS, "splits", &journey.place);
+        self.check_limit(self.split_names.len(), MAX_LIST_ITEMS, "splits", &journey.place);
     }
 
     fn check_split_stage_keys(&mut self, stage: &definition::Stage) {

@@ -57,7 +57,7 @@ impl JourneyCompiler<'_> {
         if !self.count_expression(condition.text.len(), &condition.place) {
             return None;
         }
-        match Expression::read(&condition.text) {
+        match Expression::read(&self.text_for_all_versions(condition)) {
             Ok(expression) => {
                 self.record_mentions(&expression, &condition.place);
                 self.record_reads(|| expression.field_reads(), &condition.place);

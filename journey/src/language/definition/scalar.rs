@@ -398,7 +398,11 @@ impl<T: JsonSchema> JsonSchema for Pairs<T> {
 }
 
 /// These keys have no type in the schema, because an invalid value is only a warning.
-const EMAIL_EXTRAS: [(&str, &str); 5] = [
+const EMAIL_EXTRAS: [(&str, &str); 6] = [
+    (
+        "ab_test",
+        "The name of an A/B test. Each customer gets one of the consecutive emails that have it.",
+    ),
     (
         "attach",
         "A list of files, each with `name` and either `url`, or `endpoint`, `operation` and `with`.",

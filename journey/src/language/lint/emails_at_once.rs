@@ -154,7 +154,9 @@ impl<'a> SimultaneousEmailSearch<'a> {
         mut is_emailed: bool,
     ) -> bool {
         for action in together {
-            if ordinary_email_recipient(action).as_ref() != Some(&self.recipient) {
+            let is_to_recipient =
+                ordinary_email_recipient(action).as_ref() == Some(&self.recipient);
+            if !is_to_recipient || action.is_alternative() {
                 continue;
             }
             if is_emailed {

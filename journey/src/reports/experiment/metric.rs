@@ -21,6 +21,13 @@ pub struct MetricSample {
 }
 
 impl MetricSample {
+    /// The sample whose amounts, and their squares, have these sums.
+    pub fn from_sums(customers: u64, total: f64, sum_of_squares: f64) -> MetricSample {
+        let running_mean = total / customers.max(1) as f64;
+        let squares = (sum_of_squares - total * running_mean).max(0.0);
+        MetricSample { customers, total, running_mean, squares }
+    }
+
     /// Adds one customer's amount, which may be 0.
     pub fn add(&mut self, amount: f64) {
         self.customers += 1;

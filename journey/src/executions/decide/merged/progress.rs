@@ -155,6 +155,7 @@ fn is_round_fully_withdrawn(state: &Execution, round: &[Action]) -> bool {
         (!message.options.required || message.options.only_in_stage == Some(true))
             && state.owed.iter().any(|o| o.action.place == message.place)
     };
-    let mut messages = round.iter().filter(|a| a.kind.can_be_message());
-    messages.clone().next().is_some() && messages.all(is_withdrawn)
+    let steps = round.chunk_by(Action::is_same_step);
+    let mut messages = steps.filter(|versions| versions[0].kind.can_be_message());
+    messages.clone().next().is_some() && messages.all(|versions| versions.iter().any(is_withdrawn))
 }

@@ -87,7 +87,7 @@ impl DecisionBuilder<'_> {
 
 /// Points an action that could not be rendered at its definition in the new version: an equal
 /// action in the same stage or, if the stage has as many actions as before, the one at the same
-/// position.
+/// position. The versions of a tested email share one position.
 fn relocate_action(versions: MigrationVersions<'_>, action: &Action) -> Option<Action> {
     let old = action_at(versions.old, &action.place)?;
     let from = stage_of(&old.place);
@@ -96,9 +96,12 @@ fn relocate_action(versions: MigrationVersions<'_>, action: &Action) -> Option<A
     let [before, after] = [(versions.old, from), (versions.new, to)].map(|(version, stage)| {
         Vec::from_iter(version.actions().filter(|a| stage_of(&a.place) == stage))
     });
-    let position = before.iter().position(|a| a.place == old.place)?;
+    let [old_steps, new_steps] =
+        [&before, &after].map(|all| Vec::from_iter(all.iter().filter(|a| !a.is_alternative())));
+    let position = old_steps.iter().position(|a| a.is_same_step(old))?;
+    let has_as_many = old_steps.len() == new_steps.len();
     let in_position =
-        after.get(position).filter(|a| before.len() == after.len() && a.kind == old.kind);
+        new_steps.get(position).copied().filter(|a| has_as_many && a.kind == old.kind);
     let mut equal = in_position.into_iter().chain(&after).filter(|a| text(a) == text(old));
     let new = equal.next().or(in_position)?;
     Some(Action { place: new.place.clone(), awaited: new.awaited.clone(), ..action.clone() })
