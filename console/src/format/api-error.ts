@@ -47,6 +47,7 @@ const fieldLabels = new Map([
   ["at_most", "Limit"],
   ["exclude", "Excluded audiences"],
   ["filter.where", "Condition"],
+  ["exclude_buyers_days", "Buyers to leave out"],
   ["resend_of", "Original broadcast"],
   ["send_until", "End time"],
 ]);

@@ -352,7 +352,7 @@ async fn admit_and_confirm_if(
     Ok(audience)
 }
 
-/// Withdraws a broadcast's resend if the customer has opened the original while it waited.
+/// Withdraws a broadcast's resend if the customer has reacted to the original while it waited.
 async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), AttemptResult> {
     let Some(name) = broadcast::broadcast_of_journey(&attempt.key.journey) else { return Ok(()) };
     let Some(shard) = &attempt.shard else { return Ok(()) };
@@ -366,7 +366,7 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
     {
         Ok(true) => Ok(()),
         Ok(false) => Err(AttemptResult::Skipped {
-            reason: "withdrawn: the original was opened, bounced or expired".into(),
+            reason: "withdrawn: the original was read, bounced or expired".into(),
         }),
         Err(error) => Err(postpone(&error.to_string())),
     }

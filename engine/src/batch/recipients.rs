@@ -10,7 +10,7 @@ use crate::shard::leader::context::ShardContext;
 use crate::shard::queries::read::ReadError;
 use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
-use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
+use sojourn_journey::customers::broadcast::{Exclusion, broadcast_of_journey, journey_name};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
@@ -18,6 +18,8 @@ use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
 use sojourn_proto::v1::batch_operation::Enrol;
 use sojourn_proto::v1::{BroadcastContent, MessageEvent, MessageRecord, MessageStatus};
 use tokio::runtime::Handle;
+
+const MICROS_PER_DAY: i64 = 86_400_000_000;
 
 /// The rule that selects the recipients. The default selects nobody.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,6 +29,11 @@ pub struct Recipients<'a> {
     tag: &'a str,
     exclude: &'a [String],
     resend_of: &'a str,
+    /// Whether a resend also goes to those who only opened the original.
+    resend_to_non_clickers: bool,
+    /// Those who have ordered since this time, or in this many days, are left out.
+    exclude_buyers_since: Option<Time>,
+    exclude_buyers_days: u32,
 }
 
 /// The result of testing one customer against [`Recipients`].
@@ -47,13 +54,17 @@ impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
             tag: &content.tag,
             exclude: &content.exclude,
             resend_of: &content.resend_of,
+            resend_to_non_clickers: content.resend_to_non_clickers,
+            exclude_buyers_since: None,
+            exclude_buyers_days: content.exclude_buyers_days,
         }
     }
 }
 
 impl<'a> Recipients<'a> {
     pub fn for_broadcast(broadcast: &'a CatalogBroadcast) -> Self {
-        broadcast.content.as_ref().map(Self::from).unwrap_or_default()
+        let chosen = broadcast.content.as_ref().map(Self::from).unwrap_or_default();
+        Recipients { exclude_buyers_since: broadcast.exclude_buyers_since.map(Time), ..chosen }
     }
 
     /// The recipients of a broadcast or, without one, the members of an audience.
@@ -85,7 +96,9 @@ impl<'a> Recipients<'a> {
         if !compares_addresses {
             return Some(vec![self.audience]);
         }
-        let may_anyone_bar = self.is_resend() || once::is_follow_up(space, self.audience);
+        let may_anyone_bar = self.is_resend()
+            || self.exclude_buyers_days > 0
+            || once::is_follow_up(space, self.audience);
         (!may_anyone_bar).then(|| self.audiences().collect())
     }
 
@@ -120,12 +133,18 @@ impl<'a> Recipients<'a> {
         !self.tag.is_empty() && !customer.has_tag(self.tag)
     }
 
-    /// Whether a customer is in an excluded audience. They are listed anyway, so that the results
-    /// say why they got nothing.
-    pub fn excludes(self, customer: &Customer, now: Time) -> bool {
-        self.exclude
-            .iter()
-            .any(|name| customer.audiences.is_member(AudienceKey::from_name(name), now))
+    /// Why the sender has chosen to leave a customer out. They are listed anyway, so that the
+    /// results say why they got nothing.
+    pub fn exclusion(self, customer: &Customer, now: Time) -> Option<Exclusion> {
+        let is_in = |name: &String| customer.audiences.is_member(AudienceKey::from_name(name), now);
+        if self.exclude.iter().any(is_in) {
+            return Some(Exclusion::Excluded);
+        }
+
+        let days = i64::from(self.exclude_buyers_days);
+        let period_start = (days > 0).then(|| Time(now.0.saturating_sub(days * MICROS_PER_DAY)));
+        let since = period_start.into_iter().chain(self.exclude_buyers_since).min()?;
+        (customer.purchases().last_at? >= since).then_some(Exclusion::Ordered)
     }
 
     /// Whether this is a resend, for which each customer's history must be read.
@@ -150,7 +169,7 @@ impl<'a> Recipients<'a> {
         let mut choice =
             RecipientVerdict { is_listed: self.is_member(customer, now), bars_address: false };
 
-        // A customer who opened the original blocks a resend to their address, even after leaving
+        // A customer who reacted to the original blocks a resend to their address, even after leaving
         // the audience.
         let original = space.broadcasts.get(self.resend_of);
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
@@ -160,13 +179,13 @@ impl<'a> Recipients<'a> {
             choice.is_listed &= found.is_listed;
             choice.bars_address = found.bars_address;
         }
-        choice.bars_address |= self.excludes(customer, now);
+        choice.bars_address |= self.exclusion(customer, now).is_some();
         choice.bars_address |= !choice.is_listed
             && once::fails_follow_up_condition(space, self.audience, &record.customer, now);
         Ok(choice)
     }
 
-    /// False if this is a resend, and the customer has no unopened copy of the original.
+    /// False if this is a resend, and the customer has no copy of the original that they ignored.
     pub(crate) async fn needs_email(
         self,
         shard: &ShardContext,
@@ -204,12 +223,14 @@ impl<'a> Recipients<'a> {
         customer: &Customer,
         events: Vec<MessageEvent>,
     ) -> RecipientVerdict {
+        let linkless = events.iter().filter(|event| event.without_links);
+        let linkless = Vec::from_iter(linkless.map(|event| event.id.clone()));
         let messages = fold_into_records(events);
         let original = journey_name(self.resend_of);
         let first = original_broadcast(space, self.resend_of);
         let was_read = |message: &MessageRecord| {
             let reactions = [
-                message.opened_at,
+                message.opened_at.filter(|_| !self.resend_to_non_clickers),
                 message.clicked_at,
                 message.replied_at,
                 message.complained_at,
@@ -220,11 +241,12 @@ impl<'a> Recipients<'a> {
                     .is_some_and(|name| original_broadcast(space, name) == first)
         };
         let has_read = messages.iter().any(was_read);
-        // Without tracking, or once the reader has declined it, an open goes unnoticed.
+        // Without tracking, or once the reader has declined it, a reaction goes unnoticed.
         let has_declined = customer.tracking_choice() == Some(false);
         let was_delivered = messages
             .iter()
             .filter(|one| !one.untracked && !has_declined)
+            .filter(|one| !self.resend_to_non_clickers || !linkless.contains(&one.id))
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
         RecipientVerdict { is_listed: was_delivered && !has_read, bars_address: has_read }
     }

@@ -3,6 +3,7 @@
 use super::once;
 use super::recipients::Recipients;
 use crate::catalog::broadcasts::{is_late, is_past_end_time, schedule};
+use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::reason::SkipReason;
 use sojourn_journey::data::time::Time;
@@ -39,10 +40,12 @@ pub(crate) fn withdrawal_reason(
         _ if Recipients::for_broadcast(broadcast).lacks_tag(customer) => {
             Some("withdrawn: the tag was removed".into())
         }
-        _ if Recipients::for_broadcast(broadcast).excludes(customer, now) => {
-            Some("withdrawn: the customer is in an excluded audience".into())
-        }
-        _ => is_late(broadcast, schedule(broadcast).due(customer), now).then(SkipReason::too_late),
+        _ => match Recipients::for_broadcast(broadcast).exclusion(customer, now) {
+            Some(Exclusion::Ordered) => Some("withdrawn: the customer has ordered".into()),
+            Some(_) => Some("withdrawn: the customer is in an excluded audience".into()),
+            None => is_late(broadcast, schedule(broadcast).due(customer), now)
+                .then(SkipReason::too_late),
+        },
     }
 }
 

@@ -130,6 +130,8 @@ fn quoted(text: &str) -> String {
 pub enum Exclusion {
     /// The member is in an audience that the broadcast excludes.
     Excluded,
+    /// The member has ordered, and the broadcast leaves out recent buyers.
+    Ordered,
     NoAddress,
     /// The member has opted out of all messages.
     Unsubscribed,
@@ -144,6 +146,7 @@ impl Exclusion {
     pub fn code(self) -> &'static str {
         match self {
             Exclusion::Excluded => "excluded",
+            Exclusion::Ordered => "ordered",
             Exclusion::NoAddress => "no_address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::Unconfirmed => MissingConsent::Unconfirmed.code(),
@@ -155,6 +158,7 @@ impl Exclusion {
     pub fn reason(self) -> &'static str {
         match self {
             Exclusion::Excluded => "in an excluded audience",
+            Exclusion::Ordered => "has ordered recently",
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::Unconfirmed => MissingConsent::Unconfirmed.label(),

@@ -27,6 +27,13 @@ pub(super) struct BroadcastContentArgs {
     /// topic
     #[arg(long, value_name = "BROADCAST", value_parser = NonEmptyStringValueParser::new())]
     resend_of: Option<String>,
+    /// Resend to everyone who clicked no link in the original, even if they opened it
+    #[arg(long)]
+    non_clickers: bool,
+    /// Skip those who have ordered in this many days or, with `since-original`, since the original
+    /// of a resend was sent; can be repeated
+    #[arg(long, value_name = "DAYS", value_parser = parse_buyer_period)]
+    exclude_buyers: Vec<BuyerPeriod>,
     /// Email template
     #[arg(long, value_name = "NAME")]
     template: Option<String>,
@@ -69,6 +76,20 @@ pub(super) struct BroadcastContentArgs {
     once_per_address: bool,
 }
 
+#[derive(Clone, Copy, Debug)]
+enum BuyerPeriod {
+    SinceOriginal,
+    Days(u32),
+}
+
+fn parse_buyer_period(text: &str) -> Result<BuyerPeriod, &'static str> {
+    if text == "since-original" {
+        return Ok(BuyerPeriod::SinceOriginal);
+    }
+    let days = text.strip_suffix('d').unwrap_or(text).parse();
+    days.map(BuyerPeriod::Days).map_err(|_| "expected a number of days, or since-original")
+}
+
 impl BroadcastContentArgs {
     /// `base` with the choices that these flags make.
     pub fn apply_to(self, base: v1::BroadcastContent) -> Result<v1::BroadcastContent, CliError> {
@@ -103,12 +124,19 @@ impl BroadcastContentArgs {
             content.subject.clear();
         }
 
+        for period in self.exclude_buyers {
+            match period {
+                BuyerPeriod::SinceOriginal => content.exclude_buyers_since_original = true,
+                BuyerPeriod::Days(days) => content.exclude_buyers_days = days,
+            }
+        }
         content.exclude.extend(self.exclude);
         content.exclude.sort();
         content.exclude.dedup();
         Ok(v1::BroadcastContent {
             title: self.title.unwrap_or(content.title),
             resend_of: self.resend_of.unwrap_or(content.resend_of),
+            resend_to_non_clickers: self.non_clickers || content.resend_to_non_clickers,
             subject: self.subject.unwrap_or(content.subject),
             send_until: self.send_until.unwrap_or(content.send_until),
             utm_tags: self.utm_tags || content.utm_tags,

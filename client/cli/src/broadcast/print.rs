@@ -17,9 +17,10 @@ fn recipients_text(content: &v1::BroadcastContent) -> String {
         "" => content.audience.clone(),
         tag => format!("tag {tag}"),
     };
+    let verb = if content.resend_to_non_clickers { "click" } else { "open" };
     match content.resend_of.as_str() {
         "" => audience,
-        original => format!("{audience}, if they did not open {original}"),
+        original => format!("{audience}, if they did not {verb} {original}"),
     }
 }
 
@@ -40,6 +41,9 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
         "tag": given(content.tag),
         "exclude": content.exclude,
         "resend_of": given(content.resend_of),
+        "resend_to_non_clickers": content.resend_to_non_clickers,
+        "exclude_buyers_since_original": content.exclude_buyers_since_original,
+        "exclude_buyers_days": Some(content.exclude_buyers_days).filter(|days| *days > 0),
         "template": content.template,
         "topic": given(content.topic),
         "no_topic": content.no_topic,
@@ -60,11 +64,22 @@ fn add_content_fields(mut own: Value, content: Option<&v1::BroadcastContent>) ->
     own
 }
 
+fn exclusions_text(content: &v1::BroadcastContent) -> String {
+    let mut excluded = content.exclude.clone();
+    if content.exclude_buyers_since_original {
+        excluded.push(format!("buyers since {} was sent", content.resend_of));
+    }
+    if content.exclude_buyers_days > 0 {
+        excluded.push(format!("buyers of the last {}d", content.exclude_buyers_days));
+    }
+    excluded.join(", ")
+}
+
 /// The rows of a table that describe a broadcast's email and exclusions. Some are empty.
 fn content_rows(content: &v1::BroadcastContent) -> [(&'static str, String); 7] {
     let text_if = |is_set: bool, text: &str| if is_set { text.to_owned() } else { String::new() };
     [
-        ("excluded", content.exclude.join(", ")),
+        ("excluded", exclusions_text(content)),
         ("template", content.template.clone()),
         ("email", text_if(!content.email.is_empty(), "its own")),
         ("subject", content.subject.clone()),

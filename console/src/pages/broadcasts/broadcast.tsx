@@ -2,6 +2,7 @@
 import { useId, useState } from "react";
 import { Link, navigate, useCan } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
+import { hasPurchaseValues } from "../../api/access/session";
 import { useResults } from "../../api/analytics/results";
 import { Audiences, type Broadcast, BroadcastState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import {
@@ -164,14 +165,23 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: B
   );
 }
 
-function resend(workspace: string, { name: resendOf, subjectTest }: Broadcast, original: BroadcastChoices) {
+function resend(
+  workspace: string,
+  { name: resendOf, subjectTest }: Broadcast,
+  original: BroadcastChoices,
+  resendToNonClickers: boolean,
+) {
   const { audience, everyone, tag, exclude, template, utmTags, topic, noTopic } = original;
   const subject = original.subjectTest?.subjects[subjectTest?.winner ?? 0] ?? original.subject;
   const email = loadEdits({ workspace, resendOf })?.choices.email || withSubject(original.email, subject);
-  storeEdits({ workspace, resendOf }, { choices: { email, perCustomer: !original.oncePerAddress } });
+  storeEdits(
+    { workspace, resendOf },
+    { choices: { email, perCustomer: !original.oncePerAddress, resendToNonClickers } },
+  );
   navigate({
     page: "new-broadcast",
-    step: "message",
+    // Some of those who only opened it will have ordered, and the first step can leave them out.
+    step: resendToNonClickers ? "audience" : "message",
     resendOf,
     audience: audience || undefined,
     everyone,
@@ -314,6 +324,8 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const mayPublish = useCan("journeys.publish");
   const mayCompose = useCan("executions.act");
   const hasNonOpeners = !broadcast?.untracked && counts && trackedCount(counts) > counts.opened;
+  const hasNonClickers =
+    hasPurchaseValues() && !broadcast?.untracked && counts && trackedCount(counts) > counts.clicked;
 
   const title = broadcastTitleOf({ name, content });
 
@@ -357,8 +369,13 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
             <RenameButton workspace={workspace} name={name} title={title} />
             {mayCompose && content && <DuplicateButton workspace={workspace} name={name} content={content} />}
             {mayPublish && content && endedAt !== undefined && hasNonOpeners && (
-              <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content)}>
+              <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content, false)}>
                 Resend to non-openers…
+              </Button>
+            )}
+            {mayPublish && content && endedAt !== undefined && hasNonClickers && (
+              <Button needs="executions.act" onClick={() => resend(workspace, broadcast, content, true)}>
+                Resend to non-clickers…
               </Button>
             )}
             {controlsByState[broadcast.state]

@@ -217,7 +217,7 @@ export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">
     { every: false },
   );
   // Showing a member who is left out would suggest that they get the email.
-  const reachesAllMembers = content.resendOf === "" && content.exclude.length === 0;
+  const reachesAllMembers = content.resendOf === "" && content.exclude.length === 0 && content.excludeBuyersDays === 0;
   const customer = reachesAllMembers ? sample.data?.customer : undefined;
   const isKnown = !!(sample.data ?? sample.error);
   return (

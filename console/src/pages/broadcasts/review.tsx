@@ -84,6 +84,9 @@ function cliCommand(name: string, content: BroadcastChoices, atMost: bigint | un
   const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${shellQuote(value)}`));
   if (everyone) given.unshift("--everyone");
   given.push(...exclude.map((one) => `--exclude ${shellQuote(one)}`));
+  if (content.resendToNonClickers) given.push("--non-clickers");
+  if (content.excludeBuyersSinceOriginal) given.push("--exclude-buyers since-original");
+  if (content.excludeBuyersDays > 0) given.push(`--exclude-buyers ${content.excludeBuyersDays}`);
   if (content.utmTags) given.push("--utm-tags");
   if (content.webVersion) given.push("--web-version");
   if (content.subjectTest) given.push(...subjectTestFlags(content.subjectTest));

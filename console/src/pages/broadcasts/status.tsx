@@ -14,6 +14,7 @@ import { type BroadcastTitleLookup, useBroadcastTitles } from "../../api/audienc
 import { humaniseId } from "../../format/states";
 import { formatDay, formatDuration, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
+import { describeExcludedBuyers, resendCondition } from "./buyers";
 import type { BroadcastChoices } from "./choices";
 
 const stateStyles: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {
@@ -69,7 +70,7 @@ export function summariseRecipients(
   audienceTitle: (name: string) => string,
   broadcastTitle: BroadcastTitleLookup,
 ): string {
-  if (content.resendOf) return `Did not open ${broadcastTitle(content.resendOf)}`;
+  if (content.resendOf) return `${resendCondition(content)} ${broadcastTitle(content.resendOf)}`;
   return describeRecipients(content) ?? audienceTitle(content.audience);
 }
 
@@ -107,6 +108,7 @@ export function ContentRows({
   const audienceTitle = useAudienceTitles(workspace);
   const broadcastTitle = useBroadcastTitles(workspace);
   const topics = new Map(useTopics(workspace));
+  const excluded = [...exclude.map(audienceTitle), describeExcludedBuyers(content)].filter(Boolean);
   return (
     <>
       <dt>Audience</dt>
@@ -117,16 +119,16 @@ export function ContentRows({
       </dd>
       {resendOf !== "" && (
         <>
-          <dt>Did not open</dt>
+          <dt>{resendCondition(content)}</dt>
           <dd>
             <Link to={{ page: "broadcasts", name: resendOf }}>{broadcastTitle(resendOf)}</Link>
           </dd>
         </>
       )}
-      {exclude.length > 0 && (
+      {excluded.length > 0 && (
         <>
           <dt>Except</dt>
-          <dd>{formatList(exclude.map(audienceTitle))}</dd>
+          <dd>{formatList(excluded)}</dd>
         </>
       )}
       {!content.oncePerAddress && (

@@ -12,6 +12,7 @@ import { audienceLabel } from "../../document/measure";
 import { pluralise } from "../../format/numbers";
 import { dayKey, nowMicros, toMicros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
+import { BuyersField } from "./buyers";
 import type { BroadcastChoices } from "./choices";
 import { describeSendTime } from "./status";
 import { SubjectTestPanel } from "./subject-test-fields";
@@ -156,8 +157,10 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                 ))}
               </div>
             )}
+            <BuyersField workspace={workspace} content={content} choose={choose} />
             <p>
-              {resendOf !== "" && "Only those who were sent the original and have not opened it get this email. "}
+              {resendOf !== "" &&
+                `Only those who were sent the original and have not ${content.resendToNonClickers ? "clicked a link in" : "opened"} it get this email. `}
               {inherited.length > 0 && "The original’s exclusions still apply. "}
               Recipients are selected when sending starts, and anyone who has unsubscribed is skipped.
             </p>

@@ -52,6 +52,8 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
       email = edits?.choices.email,
       perCustomer = content.perCustomer,
       title = content.title,
+      excludeBuyersSinceOriginal = content.excludeBuyersSinceOriginal,
+      excludeBuyersDays = content.excludeBuyersDays,
       ...others
     } = choices;
     const { subjectTest, sendUntil, ...inAddress } = {
@@ -59,8 +61,9 @@ export function useBroadcastComposer(place: NewBroadcastRoute, saved: BroadcastD
       sendUntil: content.sendUntil,
       ...others,
     };
+    const filters = { resendToNonClickers: content.resendToNonClickers, excludeBuyersSinceOriginal, excludeBuyersDays };
     if (isDraft) updateEdits({ choices: completeChoices({ ...content, ...choices }), revision: String(revision) });
-    else updateEdits({ choices: { email, subjectTest, sendUntil, perCustomer, title } });
+    else updateEdits({ choices: { email, subjectTest, sendUntil, perCustomer, title, ...filters } });
     navigate({ ...place, step, ...(!isDraft && inAddress) }, true);
   };
 

@@ -12,7 +12,6 @@ use crate::messages;
 use crate::request::linking::Answer;
 use crate::request::{CustomerInput, Reply};
 use crate::shard::replica::customer::CustomerState;
-use sojourn_journey::customers::broadcast::Exclusion;
 use sojourn_journey::customers::broadcast::subject_test::SUBJECT_FIELD;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::customers::plan::{Catalog, Enrolment};
@@ -58,8 +57,8 @@ fn exclusion_reason(
     if !recipients.is_member(customer, now) {
         return Some("no longer in the audience".into());
     }
-    if recipients.excludes(customer, now) {
-        return Some(Exclusion::Excluded.skip_reason());
+    if let Some(why) = recipients.exclusion(customer, now) {
+        return Some(why.skip_reason());
     }
 
     let broadcast = space.broadcasts.get(&enrol.broadcast)?;

@@ -258,9 +258,9 @@ impl<'a> BroadcastReview<'a> {
         let at = due.max(member.at);
         let active = customer.runs.iter().filter(|run| run.is_active());
 
-        let prediction = if Recipients::for_broadcast(self.record).excludes(customer, member.at) {
-            Err(Exclusion::Excluded.into())
-        } else if let Some(why) = self.schedule.exclusion(customer, member.at) {
+        let left_out = Recipients::for_broadcast(self.record).exclusion(customer, member.at);
+        let left_out = left_out.or_else(|| self.schedule.exclusion(customer, member.at));
+        let prediction = if let Some(why) = left_out {
             Err(why.into())
         } else if active.count() >= MAX_ACTIVE_EXECUTIONS {
             let why = EnrolmentObstacle::TooManyExecutions;

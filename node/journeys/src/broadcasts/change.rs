@@ -101,9 +101,9 @@ async fn validate_and_build_record(
 ) -> Result<(CatalogBroadcast, Vec<String>), Status> {
     check_references(state, space, content).map_err(|(field, why)| invalid_field(field, why))?;
     title::validate(api, "content.title", &content.title)?;
+    let exclude_buyers_since = resend::validate_filters(api, state, space, content)?;
     let resend_warning =
-        Box::pin(resend::require_open_tracking(api, call, state, space, &content.resend_of))
-            .await?;
+        Box::pin(resend::require_tracking(api, call, state, space, content)).await?;
     if !content.topic.is_empty() {
         let policy = api.actions.contact_policy(space).unwrap_or_default();
         policy
@@ -143,6 +143,7 @@ async fn validate_and_build_record(
         journey_text: text,
         progress_at: Some(now.0),
         strict_consent: defaults::are_current(state),
+        exclude_buyers_since,
         send_until: send_until.map(|end| end.0),
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
