@@ -1,5 +1,8 @@
-import { type ReactNode, useEffect } from "react";
+import { createContext, type ReactNode, use, useEffect } from "react";
 import style from "./page.module.css";
+
+/** Arranges a page's content below its title, such as beside a menu. */
+export const ContentLayoutContext = createContext((content: ReactNode): ReactNode => content);
 
 /** The layout of a page: its title and action buttons above the content. */
 export function Page({
@@ -15,6 +18,7 @@ export function Page({
   actions?: ReactNode;
   children: ReactNode;
 }) {
+  const arrange = use(ContentLayoutContext);
   useEffect(() => {
     document.title = `${named} · Sojourn`;
   }, [named]);
@@ -27,7 +31,7 @@ export function Page({
         </div>
         {actions && <div className={style.actions}>{actions}</div>}
       </div>
-      {children}
+      {arrange(children)}
     </div>
   );
 }

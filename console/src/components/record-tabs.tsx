@@ -1,4 +1,4 @@
-// The navigation that the two lists of Records share.
+// The navigation that the two lists of Activity share.
 import { navigate, Link, type Route, usePermissions } from "../routing";
 import { buttonClass } from "./button";
 import { ChoiceGroup } from "./field";

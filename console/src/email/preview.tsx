@@ -282,7 +282,7 @@ export function TemplatePreview({
             {sent.inboxId === "" ? (
               sent.reply && `The provider replied: ${sent.reply}`
             ) : (
-              <Link to={{ page: "inbox", at: sent.inboxId }}>Open it in the inbox</Link>
+              <Link to={{ page: "inbox", at: sent.inboxId }}>Open it under Test emails</Link>
             )}
           </Notice>
         )}

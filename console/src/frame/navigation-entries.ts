@@ -9,6 +9,8 @@ export interface NavigationEntry {
   /** Other pages on which this entry is highlighted. */
   also?: Route["page"][];
   nested?: NavigationEntry[];
+  /** A nested entry that its area already lists, so that it appears only to point out a problem. */
+  isShortcut?: boolean;
 }
 
 export const workspaceEntries: NavigationEntry[] = [
@@ -21,7 +23,7 @@ export const workspaceEntries: NavigationEntry[] = [
     nested: [
       {
         to: { page: "executions", filter: {}, order: "started", newest: true },
-        label: "Records",
+        label: "Activity",
         icon: "executions",
         also: ["execution", "batches", "records", "export"],
       },
@@ -36,18 +38,24 @@ export const workspaceEntries: NavigationEntry[] = [
     also: ["template"],
     nested: [{ to: { page: "transactional" }, label: "Transactional", icon: "send" }],
   },
-  { to: { page: "inbox" }, label: "Inbox", icon: "inbox" },
+  { to: { page: "inbox" }, label: "Test emails", icon: "inbox" },
   {
     to: { page: "customers" },
     label: "Customers",
     icon: "customers",
-    also: ["customer", "customer-import", "order-import", "enrol"],
+    also: ["customer"],
     nested: [
-      { to: { page: "forms" }, label: "Sign-up forms", icon: "form" },
+      {
+        to: { page: "imports" },
+        label: "Imports",
+        icon: "up",
+        also: ["customer-import", "order-import", "suppression-import", "enrol"],
+      },
       { to: { page: "suppressions" }, label: "Suppression list", icon: "blocked" },
     ],
   },
   { to: { page: "audiences" }, label: "Audiences", icon: "audience", also: ["audience", "audience-editor"] },
+  { to: { page: "forms" }, label: "Sign-up forms", icon: "form" },
   {
     to: { page: "analytics" },
     label: "Analytics",
@@ -56,18 +64,17 @@ export const workspaceEntries: NavigationEntry[] = [
     nested: [{ to: { page: "alerts" }, label: "Alerts", icon: "bell" }],
   },
   { to: { page: "paths" }, label: "Path Finder", icon: "paths", also: ["definitions", "definition", "log-import"] },
-  {
-    to: { page: "catalogue" },
-    label: "Signals",
-    icon: "signals",
-    also: ["feed", "signals"],
-    nested: [{ to: { page: "integrations" }, label: "Integrations", icon: "plug", also: ["hooks"] }],
-  },
+  { to: { page: "catalogue" }, label: "Signals", icon: "signals", also: ["feed", "signals"] },
 ];
 
 export const administrationEntries: NavigationEntry[] = [
-  { to: { page: "cluster" }, label: "Cluster", icon: "cluster" },
-  { to: { page: "settings", part: "me" }, label: "Settings", icon: "settings" },
+  {
+    to: { page: "settings", part: "me" },
+    label: "Settings",
+    icon: "settings",
+    also: ["integrations", "hooks", "cluster"],
+    nested: [{ to: { page: "cluster" }, label: "Cluster", icon: "cluster", isShortcut: true }],
+  },
 ];
 
 export function isCurrentEntry({ to, also = [] }: NavigationEntry, route: Route): boolean {
@@ -95,6 +102,7 @@ export function visibleEntries(
     if (!canOpen(entry.to)) return nested;
 
     const isOpen = [entry, ...nested].some((one) => isCurrentEntry(one, route));
-    return [{ ...entry, nested: nested.filter(({ to }) => isOpen || to.page in problems) }];
+    const isShown = ({ to, isShortcut }: NavigationEntry) => (isOpen && !isShortcut) || to.page in problems;
+    return [{ ...entry, nested: nested.filter(isShown) }];
   });
 }

@@ -6,6 +6,12 @@ type PageName = Route["page"];
 type PageComponent<P extends PageName> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
 type AnyPage = ComponentType<{ place: WorkspaceRoute }>;
 
+/** For a page that is a section of Settings, but has an address and a title of its own. */
+async function inSettings<Props extends object>(loading: Promise<{ default: ComponentType<Props> }>) {
+  const [page, { withSettingsLayout }] = await Promise.all([loading, import("../pages/settings/layout")]);
+  return { default: withSettingsLayout(page.default) };
+}
+
 const pageLoaders: { [P in PageName]: () => Promise<{ default: PageComponent<P> }> } = {
   home: () => import("../pages/home/home"),
   alerts: () => import("../pages/alerts/alerts"),
@@ -45,10 +51,10 @@ const pageLoaders: { [P in PageName]: () => Promise<{ default: PageComponent<P> 
   transactional: () => import("../pages/transactional/transactional"),
   tasks: () => import("../pages/tasks/tasks"),
   signals: () => import("../pages/signals/signals"),
-  integrations: () => import("../pages/settings/integrations"),
-  hooks: () => import("../pages/hooks/hooks"),
+  integrations: () => inSettings(import("../pages/settings/integrations")),
+  hooks: () => inSettings(import("../pages/hooks/hooks")),
   forms: () => import("../pages/hooks/forms/forms"),
-  cluster: () => import("../pages/cluster/cluster"),
+  cluster: () => inSettings(import("../pages/cluster/cluster")),
   settings: () => import("../pages/settings/settings"),
   nowhere: () => import("../pages/nowhere/nowhere"),
 };

@@ -1,4 +1,4 @@
-// Links to the lists of Records.
+// Links to the lists of Activity.
 import type { Condition } from "./conditions";
 import type { PathsRoute, RecordsRoute } from "./route";
 

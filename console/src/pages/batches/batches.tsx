@@ -68,7 +68,7 @@ function BatchList({ workspace }: { workspace: string }) {
                 title="No batches yet"
                 action={
                   <Link to={{ page: "executions", filter: {} }} className={buttonClass({ look: "primary" })}>
-                    Open Records
+                    Open Activity
                   </Link>
                 }
               >

@@ -97,8 +97,6 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
             items={[
               { label: "New Segment key…", needs: "signals.define", run: () => setOpen("key") },
               { label: "New from document…", needs: "signals.define", run: () => setOpen("document") },
-              { label: "Sign-up forms", to: { page: "forms" } },
-              { label: "Outgoing endpoints", to: { page: "settings", part: "endpoints" } },
             ]}
           />
           <Button

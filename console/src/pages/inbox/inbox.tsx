@@ -98,8 +98,8 @@ export default function InboxPage({ place }: { place: InboxRoute }) {
   }, [at, newest, place]);
   return (
     <Page
-      title="Inbox"
-      named="Inbox"
+      title="Test emails"
+      named="Test emails"
       beside={
         enabled && `${pluralise(listed.length, "message")}${hasMore ? " or more" : ""} · collected here, not delivered`
       }
@@ -121,7 +121,7 @@ export default function InboxPage({ place }: { place: InboxRoute }) {
             <Panel>
               {!enabled ? (
                 <EmptyState title="This server doesn’t collect email">
-                  The inbox is available in sandbox workspaces, and in <code>sojourn dev</code> and{" "}
+                  Test emails are collected in sandbox workspaces, and in <code>sojourn dev</code> and{" "}
                   <code>sojourn demo</code> when no email provider is configured.
                 </EmptyState>
               ) : to === "" ? (

@@ -22,7 +22,7 @@ import settings from "./settings.module.css";
 const MAX_DEADLINE_MS = 60_000;
 
 const OUTCOME_SUMMARIES: Partial<Record<TrialOutcome, string>> = {
-  [TrialOutcome.CAPTURED]: "Nothing was sent, because this is a sandbox. The request is in the inbox.",
+  [TrialOutcome.CAPTURED]: "Nothing was sent, because this is a sandbox. The request is listed under Test emails.",
   [TrialOutcome.UNKNOWN]: "The call may have taken effect, so check before you repeat it:",
   [TrialOutcome.DONE]: "The call succeeded.",
   [TrialOutcome.RETRY]: "The call failed, and a journey would retry it:",

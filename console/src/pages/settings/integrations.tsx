@@ -96,6 +96,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
   const chosen = integrations.find(({ name }) => name === place.at);
   const ownHooks = hooks?.hooks.filter((hook) => !integrations.some(({ name }) => name === hook.name)) ?? [];
   const writeKeys = ownHooks.filter((hook) => hook.writeKey);
+  const ownConnections = ownHooks.filter((hook) => !hook.form);
 
   const close = () => setOpen(undefined);
   const saved = (next: SaveOutcome) => {
@@ -215,25 +216,12 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
     {
       key: "kind",
       title: "Kind",
-      render: ({ writeKey, form }) => (form ? "Sign-up form" : writeKey ? "Segment write key" : "Incoming webhook"),
+      render: ({ writeKey }) => (writeKey ? "Segment write key" : "Incoming webhook"),
     },
     { key: "last", title: "Last delivery", render: ({ name }) => <LastDelivery activity={hooks?.activity[name]} /> },
   ];
   return (
-    <Page
-      title="Integrations"
-      named="Integrations"
-      actions={
-        <>
-          <Link to={{ page: "hooks" }} className={buttonClass()}>
-            Incoming webhooks
-          </Link>
-          <Link to={{ page: "settings", part: "endpoints" }} className={buttonClass()}>
-            Outgoing endpoints
-          </Link>
-        </>
-      }
-    >
+    <Page title="Integrations" named="Integrations">
       {outdated.length > 0 && (
         <Notice tone="warn">
           The preset has changed for {outdated.join(", ")}. An older preset may miss opt-outs or use the wrong address.
@@ -254,9 +242,14 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
           </ReadResult>
         </Panel>
       )}
-      {read.data && ownHooks.length > 0 && (
+      {read.data && ownConnections.length > 0 && (
         <Panel title="Your own connections" flush>
-          <Table caption="Your own connections" columns={hookColumns} rows={ownHooks} keyOf={({ name }) => name} />
+          <Table
+            caption="Your own connections"
+            columns={hookColumns}
+            rows={ownConnections}
+            keyOf={({ name }) => name}
+          />
         </Panel>
       )}
       <Panel

@@ -39,10 +39,12 @@ interface PolicyDraft {
 interface PolicyFormProps {
   workspace: string;
   saved: ContactPolicy | undefined;
+  /** What the server does in a workspace that has not chosen. */
+  tracksByDefault: boolean;
   onRecordConsent: () => void;
 }
 
-function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
+function PolicyForm({ workspace, saved, tracksByDefault, onRecordConsent }: PolicyFormProps) {
   const who = useActorFields({ why: false });
   const endpoints = useRead(Journeys.method.listEndpoints, { workspace }).data?.endpoints ?? [];
   const [draft, setDraft] = useState<PolicyDraft>();
@@ -58,6 +60,7 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
     .filter((name) => name !== "email")
     .toSorted();
   const names = ["email", ...others];
+  const defaultTracking = tracksByDefault ? "everyone" : "nobody";
 
   const save = useWrite(async () => {
     const key = queryKeyOf(Templates.method.getContactPolicy, { workspace });
@@ -73,7 +76,7 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
       );
     }
     const response = await callWrite(Templates.method.putContactPolicy, { workspace, text, actor: who.actor() });
-    queryClient.setQueryData(key, { policy: response.policy });
+    queryClient.setQueryData(key, { ...latest, policy: response.policy });
     setDraft(undefined);
     announce("Messaging settings saved");
     return response.warnings;
@@ -93,7 +96,10 @@ function PolicyForm({ workspace, saved, onRecordConsent }: PolicyFormProps) {
       <TopicsPanel topics={policy.topics} set={(topics) => edit({ topics })} />
       <FrequencyCaps rules={policy.caps} names={names} set={(caps) => edit({ caps })} />
       <QuietPeriods rules={policy.quiet} names={names} set={(quiet) => edit({ quiet })} />
-      <TrackingPanel mode={policy.tracking} set={(tracking) => edit({ tracking })} />
+      <TrackingPanel
+        mode={policy.tracking === "default" ? defaultTracking : policy.tracking}
+        set={(tracking) => edit({ tracking })}
+      />
       <Panel title="Other channels">
         <div className={style.section}>
           <MutedText>
@@ -182,9 +188,15 @@ export default function MessagingSection({ workspace }: { workspace: string }) {
   const [isRecording, setRecording] = useState(false);
   return (
     <ReadResult read={read} lines={8}>
-      {({ policy }) => (
+      {({ policy, tracksByDefault }) => (
         <fieldset className={shared.plain} disabled={readOnly} aria-label="Contact policy">
-          <PolicyForm key={workspace} workspace={workspace} saved={policy} onRecordConsent={() => setRecording(true)} />
+          <PolicyForm
+            key={workspace}
+            workspace={workspace}
+            saved={policy}
+            tracksByDefault={tracksByDefault}
+            onRecordConsent={() => setRecording(true)}
+          />
           {isRecording && <RecordConsentDialog workspace={workspace} close={() => setRecording(false)} />}
         </fieldset>
       )}

@@ -1,6 +1,6 @@
 // The sections of Settings, in the order of its navigation.
 import { type ComponentType, lazy } from "react";
-import type { SettingsPart, WorkspaceRoute } from "../../routing";
+import type { Route, SettingsPart, WorkspaceRoute } from "../../routing";
 import type { Session } from "../../api/access/session";
 
 export interface SectionProps {
@@ -8,8 +8,7 @@ export interface SectionProps {
   workspace: string;
 }
 
-export interface Section {
-  id: SettingsPart;
+interface SectionEntry {
   title: string;
   /** The menu entry that has this section as a tab. Without one, the section is an entry itself. */
   group?: "Account" | "Access" | "Connections" | "Privacy" | "Workspace";
@@ -17,8 +16,13 @@ export interface Section {
   needs?: string[];
   /** Whether it is only for people who are logged in. */
   personal?: boolean;
-  page: ComponentType<SectionProps>;
 }
+
+/** A section without a `page` is a page of the console, which the frame loads. */
+export type Section = SectionEntry &
+  (
+    { id: SettingsPart; page: ComponentType<SectionProps> } | { id: "integrations" | "hooks" | "cluster"; page?: never }
+  );
 
 export const SECTIONS: Section[] = [
   { id: "me", title: "Profile", group: "Account", page: lazy(() => import("./profile")) },
@@ -54,6 +58,8 @@ export const SECTIONS: Section[] = [
     needs: ["cluster.read"],
     page: lazy(() => import("./providers")),
   },
+  { id: "integrations", title: "Integrations", group: "Connections", needs: ["endpoints.read"] },
+  { id: "hooks", title: "Incoming webhooks", group: "Connections", needs: ["signals.read"] },
   {
     id: "endpoints",
     title: "Endpoints",
@@ -98,7 +104,11 @@ export const SECTIONS: Section[] = [
     group: "Workspace",
     page: lazy(async () => ({ default: (await import("./licences")).LicencesSection })),
   },
+  { id: "cluster", title: "Cluster", needs: ["cluster.read"] },
 ];
+
+export const routeOf = (section: Section): Route =>
+  section.page ? { page: "settings", part: section.id } : { page: section.id };
 
 export const menuEntryOf = ({ group, title }: Section) => group ?? title;
 

@@ -1,11 +1,10 @@
-// The cluster's email provider, sender, public URL and tracking.
+// The cluster's email provider, sender and public URL.
 import { useState } from "react";
 import { Link } from "../../routing";
 import { callWrite, refreshAll, useRead } from "../../api";
 import { EmailSetup, type EmailSetupStatus, Source, TEST_EMAIL_TIMEOUT_MS } from "../../api/messaging/email-setup";
 import {
   Button,
-  Checkbox,
   ConfirmDialog,
   ErrorBox,
   Notice,
@@ -32,7 +31,6 @@ const toFormValues = ({ settings }: EmailSetupStatus, saved: SavedConnection) =>
   ...toConnection(saved),
   from: settings?.from ?? "",
   publicUrl: settings?.publicUrl ?? "",
-  tracking: settings?.tracking ?? false,
 });
 type FormValues = ReturnType<typeof toFormValues>;
 
@@ -65,7 +63,9 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
   const { settings, hasPassword } = status;
   const saved = { url: settings?.relay ?? "", user: settings?.user ?? "", hasPassword };
   const values = { ...toFormValues(status, saved), ...edits };
-  const { user, password, from, publicUrl, tracking } = values;
+  const { user, password, from, publicUrl } = values;
+  // Workspaces choose their own tracking. The default that a command or an earlier release has saved needs the URL.
+  const tracking = settings?.tracking && (publicUrl !== "" || status.publicUrlIsConfigured);
   const request = { settings: { relay: connectionUrl(values, saved), user, from, publicUrl, tracking }, password };
   const passwordKey = usePasswordKey(status, user);
   const isChanged = Object.keys(edits).length > 0;
@@ -131,13 +131,6 @@ function EmailSetupForm({ status }: { status: EmailSetupStatus }) {
             {PRIVATE_URL_PATTERN.test(publicUrl) && (
               <Notice tone="warn">Readers outside your network cannot reach this address.</Notice>
             )}
-            <Checkbox
-              label="Track opens and clicks"
-              hint="You may need your readers’ consent. Each workspace can choose differently under Messaging."
-              disabled={isFixed}
-              checked={tracking}
-              onChange={({ target }) => edit({ tracking: target.checked })}
-            />
           </div>
         </Panel>
         <Panel title="Test">
@@ -179,8 +172,8 @@ export default function SendingSection() {
         status.source === Source.INBOX ? (
           <Panel title="Email provider">
             <p>
-              This is a trial server, so it collects email in the <Link to={{ page: "inbox" }}>inbox</Link>. To send
-              real email, start a server with <code>sojourn serve</code> and set up your provider on this page.
+              This is a trial server, so it collects email under <Link to={{ page: "inbox" }}>Test emails</Link>. To
+              send real email, start a server with <code>sojourn serve</code> and set up your provider on this page.
             </p>
           </Panel>
         ) : (

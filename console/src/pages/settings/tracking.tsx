@@ -4,11 +4,6 @@ import style from "./settings.module.css";
 
 const trackingModes = [
   {
-    mode: "default",
-    label: "As set under Email sending",
-    effect: "The switch for all workspaces decides. Readers who have declined are never tracked.",
-  },
-  {
     mode: "everyone",
     label: "Everyone",
     effect: "Readers are tracked unless they decline, which they can do on the preference page.",

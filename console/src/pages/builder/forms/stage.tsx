@@ -167,7 +167,7 @@ export function RareStageFields({ stage }: { stage: Stage }) {
           path={keyPath("application")}
           label="Application"
           placeholder="CRM, billing…"
-          hint="Shown on the card, and offered as a filter in Records."
+          hint="Shown on the card, and offered as a filter in Activity."
         />
         {type === "step" && <WaitField optional path={keyPath("stalled_after")} label="Flag as stalled after" />}
         {journey.stages[0] !== stage && (
