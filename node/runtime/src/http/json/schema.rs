@@ -18,6 +18,7 @@ const JSON_FIELDS: &[&str] = &[
     "CompleteTaskRequest.result",
     "EnrolAudienceRequest.data",
     "EnrolRequest.data",
+    "EnrolmentImportOptions.data",
     "ImportedCustomer.attributes",
     "PreviewTaskRequest.result",
     "SendMessageRequest.data",
