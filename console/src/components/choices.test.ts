@@ -36,3 +36,15 @@ test("the arrow keys follow the order on screen, in which each group is together
     "shop.cafe.visited",
     "crm.contact.created",
   ]));
+
+test("a rare choice is listed only if a search finds nothing else", () => {
+  const listed = [
+    { value: "meant.total", title: "Total" },
+    { value: "signal.data.total", title: "Total", isRare: true },
+    { value: "signal.data.total_price", title: "Total price", isRare: true },
+  ];
+  const search = (typed: string) => searchChoices(listed, typed, {}).found.map(({ value }) => value);
+  expect(search("")).toEqual(["meant.total"]);
+  expect(search("total")).toEqual(["meant.total"]);
+  expect(search("price")).toEqual(["signal.data.total_price"]);
+});

@@ -8,6 +8,8 @@ export interface Choice {
   /** An example or a remark, shown after the title. */
   detail?: string;
   group?: string;
+  /** Another choice usually says it better, so this one is listed only if a search finds nothing else. */
+  isRare?: boolean;
   /** The choice stands for the text as it was typed. */
   isTyped?: true;
 }
@@ -22,9 +24,14 @@ const fold = (text: string) => text.normalize("NFKD").replaceAll(/\p{M}/gu, "").
 export const findExactChoice = (choices: readonly Choice[], value: string) =>
   choices.find((choice) => choice.value === value);
 
+const withoutRare = (choices: readonly Choice[], kept?: Choice) =>
+  choices.every(({ isRare }) => isRare) ? choices : choices.filter((choice) => !choice.isRare || choice === kept);
+
 /** The choice that the text names in full: by its value or, if no other has the same, by its title. */
 function findNamedChoice(choices: readonly Choice[], typed: string, { toValue }: ChoiceRules): Choice | undefined {
-  const titled = choices.filter(({ title, label = title }) => [title, label].map(fold).includes(fold(typed)));
+  const titled = withoutRare(
+    choices.filter(({ title, label = title }) => [title, label].map(fold).includes(fold(typed))),
+  );
   return findExactChoice(choices, toValue?.(typed) ?? typed) ?? (titled.length === 1 ? titled[0] : undefined);
 }
 
@@ -39,7 +46,7 @@ export function searchChoices(choices: readonly Choice[], typed: string, rules: 
     const text = fold([choice.label ?? choice.title, choice.group, choice.value].join(" "));
     return choice === named || words.every((word) => text.includes(word));
   });
-  const found = [...Map.groupBy(matches, ({ group }) => group).values()].flat();
+  const found = [...Map.groupBy(withoutRare(matches, named), ({ group }) => group).values()].flat();
   if (typed === "" || named || !rules.toValue) return { found, certain: named };
 
   const own: Choice = { value: rules.toValue(typed), title: `Use “${typed}”`, group: "Not listed", isTyped: true };

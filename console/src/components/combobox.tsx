@@ -2,6 +2,7 @@
 import { type ComponentProps, type KeyboardEvent, useEffect, useId, useLayoutEffect, useRef, useState } from "react";
 import { type Choice, type ChoiceRules, findExactChoice, searchChoices } from "./choices";
 import style from "./combobox.module.css";
+import { useDeveloperMode } from "./developer-mode";
 
 export type { Choice };
 
@@ -13,6 +14,8 @@ export interface ComboboxProps extends Omit<ComponentProps<"input">, "value" | "
   choose: (value: string) => void;
   /** Returns why a typed name is refused. A refused name stays in the input. */
   validate?: (value: string) => string | undefined;
+  /** It appears with the focus and an open list. */
+  startsOpen?: boolean;
 }
 
 /** A longer list is cut, and says so. */
@@ -109,21 +112,35 @@ function ChoiceList({ id, input, choices, active, note, choose }: ChoiceListProp
   );
 }
 
-export function Combobox({ value, choices, choose, validate, toValue, className, ...input }: ComboboxProps) {
+export function Combobox({
+  value,
+  choices,
+  choose,
+  validate,
+  toValue,
+  startsOpen,
+  className,
+  ...input
+}: ComboboxProps) {
   const id = useId();
   const element = useRef<HTMLInputElement>(null);
   const [draft, setDraft] = useState<string>();
-  const [isOpen, setOpen] = useState(false);
+  const [isOpen, setOpen] = useState(startsOpen ?? false);
   const [highlighted, setHighlighted] = useState<number>();
   const [error, setError] = useState<string>();
 
   const typed = draft?.trim() ?? "";
-  const { found, certain } = searchChoices(isOpen || typed !== "" ? choices : [], typed, { toValue });
+  const offered = useDeveloperMode() ? choices.map((choice) => Object.assign({}, choice, { isRare: false })) : choices;
+  const { found, certain } = searchChoices(isOpen || typed !== "" ? offered : [], typed, { toValue });
   const listed = found.slice(0, MAX_SHOWN);
-  const current = findExactChoice(choices, value);
+  const current = findExactChoice(offered, value);
   const suggested = typed === "" ? undefined : (certain ?? listed[0]);
   const untouched = draft === undefined ? listed.find((choice) => choice === current) : undefined;
   const active = highlighted === undefined ? (suggested ?? untouched) : listed[highlighted];
+
+  useLayoutEffect(() => {
+    if (startsOpen) element.current?.focus();
+  }, [startsOpen]);
 
   // A form must not be sent with the old value while the input shows a refused one.
   useEffect(() => element.current?.setCustomValidity(error ?? ""), [error]);

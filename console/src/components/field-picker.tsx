@@ -13,6 +13,8 @@ export interface FieldOption {
   title?: string;
   /** The Liquid filters with which it is inserted. */
   format?: string;
+  /** It repeats a field that a meaning gives, such as an order's total. */
+  isRare?: boolean;
   /** Undefined if that is not known. */
   isList?: boolean;
   /** The fields of a list's items, whose expressions are relative to an item. */
@@ -52,12 +54,13 @@ const shorten = (example: string) =>
 /** A field that several groups have is offered by the first. A chosen field with a title shows its group: "Trigger: Total". */
 export function fieldChoices(groups: readonly FieldGroup[]): Choice[] {
   const choices = groups.flatMap(({ name, fields }) =>
-    fields.map(({ expression, title, example }) => ({
+    fields.map(({ expression, title, example, isRare }) => ({
       value: expression,
       title: title ?? pathTitle(expression.replace(/^(?:customer|account|vars|signal\.data)\b/, "")),
       label: title && `${name}: ${title}`,
       detail: example && shorten(example),
       group: name,
+      isRare,
     })),
   );
   const seen = new Set<string>();
@@ -89,16 +92,18 @@ interface FieldPickerProps {
   className?: string;
   /** The target holds a URL, so no space is added before the field. */
   url?: boolean;
+  /** How the target shows a placeholder. */
+  show?: (placeholder: string) => string;
 }
 
-export function FieldPicker({ groups, target, className, url }: FieldPickerProps) {
+export function FieldPicker({ groups, target, className, url, show = String }: FieldPickerProps) {
   const insert = (expression: string) => {
     const control = target();
     if (!control) return;
     const { value } = control;
     const from = control.selectionStart ?? value.length;
     const gap = !url && from === value.length && /[\p{L}\d,]$/u.test(value) ? " " : "";
-    typeInto(control, from, control.selectionEnd ?? from, gap + fieldPlaceholder(expression, groups));
+    typeInto(control, from, control.selectionEnd ?? from, gap + show(fieldPlaceholder(expression, groups)));
   };
   return <FieldSelect groups={groups} className={className} insert={insert} />;
 }

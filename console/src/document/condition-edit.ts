@@ -6,7 +6,7 @@ import {
   type Condition,
   type HistoryCondition,
   type FieldCondition,
-  matchesUntracked,
+  asksAboutIgnoring,
   printTrackedEmailTest,
   isLiteral,
   operatorMethods,
@@ -73,12 +73,12 @@ function printRow(row: FieldCondition): string {
 }
 
 function printHistoryCondition(row: HistoryCondition): string {
-  const { signal, happened, within, email, link } = row;
-  const filter = [email, signal === "email.clicked" && link].filter(Boolean).join(" && ");
+  const { signal, happened, within, email, link, where } = row;
+  const filter = [where, email, signal === "email.clicked" && link].filter(Boolean).join(" && ");
   const type = signal === "" ? "" : JSON.stringify(signal);
-  const call = `happened(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;
-  if (row.onlyTracked && matchesUntracked(row)) return `(!${call} && ${printTrackedEmailTest(row)})`;
-  return happened ? call : `!${call}`;
+  const call = `${row.call ?? "happened"}(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;
+  if (row.onlyTracked && asksAboutIgnoring(row)) return `(!${call} && ${printTrackedEmailTest(row)})`;
+  return happened || row.call === "ignored" ? call : `!${call}`;
 }
 
 export function printCondition(condition: Condition, nested = false): string {

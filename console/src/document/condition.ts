@@ -60,13 +60,20 @@ export interface HistoryCondition {
   kind: "history";
   signal: string;
   happened: boolean;
+  /**
+   * The function, if it is not `happened`. `earlier` leaves out the signal that the journey is handling. `ignored` is
+   * “did not open” or “did not click” for those who were sent a tracked email.
+   */
+  call?: "earlier" | "ignored";
+  /** In an audience, a condition on a signal that is not about an email. */
+  where?: string;
   /** A duration; blank for any time. */
   within: string;
   /** In an audience, the condition that selects one email: see `emailFilter`. */
   email?: string;
   /** For a click, the condition that selects one link: see `linkFilter`. */
   link?: string;
-  /** For “did not open” and “did not click”: whether the customer must also have been sent a tracked email. */
+  /** Spells out what `ignored` asks, for a cluster that lacks the function. */
   onlyTracked?: boolean;
   /** The original spelling, used until the row is edited. */
   source?: string;
@@ -114,6 +121,8 @@ const STRING_PATTERN = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`;
 
 export const isField = (text: string) => new RegExp(`^${FIELD_PATTERN}$`).test(text);
 export const isCustomerField = (text: string) => /^customer\b/.test(text) && isField(text);
+/** The names of an order's items: in a filter, or as a journey keeps them. */
+export const isProductsField = (text: string) => /^(?:meant\.|vars\.\w+__)products$/.test(text);
 /** Only attributes qualify, because a variable or an action's result that is missing has yet to arrive. */
 export const canIncludeMissing = ({ field, operator }: FieldCondition) =>
   isCustomerField(field) && (operator === "empty" || negatedOperators.includes(operator));
@@ -139,7 +148,7 @@ export function maskNestedParts(source: string): string | undefined {
   return depth === 0 ? result : undefined;
 }
 
-function splitTopLevel(source: string, outline: string, separator: string): string[] {
+export function splitTopLevel(source: string, outline: string, separator: string): string[] {
   let from = 0;
   return outline.split(separator).map(({ length }) => {
     const part = source.slice(from, from + length).trim();
@@ -160,7 +169,7 @@ function parseDateRow(source: string): FieldCondition | undefined {
 
 function parseCaselessRow(source: string): FieldCondition | undefined {
   const test = parseCaselessComparison(source);
-  if (!test || !isCustomerField(test.field)) return undefined;
+  if (!test || !(isCustomerField(test.field) || isProductsField(test.field))) return undefined;
   return { kind: "row", ...test, asText: false, ignoresCase: true, source };
 }
 
@@ -189,7 +198,11 @@ function parseSubcondition(source: string): Condition {
     const inner = parseSubcondition(source.slice(1, -1).trim());
     if (inner.kind !== "expression") return inner;
   }
-  const row = parseHistoryCondition(source) ?? parseLinkClickCondition(source) ?? parseRow(source);
+  const row =
+    parseHistoryCondition(source) ??
+    parseLinkClickCondition(source) ??
+    parseFilteredHistory(source) ??
+    parseRow(source);
   return row ? { ...row, source } : { kind: "expression", source };
 }
 
@@ -218,8 +231,8 @@ export const LINK_FILTER_PATTERN = String.raw`signal\.data\.url(?: == ${QUOTED_U
 /** The URL that a link filter names, followed by an ellipsis if it is only the start. */
 export const filteredUrl = (filter: string) => `${/"(.*)"/.exec(filter)?.[1] ?? ""}${filter.endsWith(")") ? "…" : ""}`;
 
-/** Whether a row would also match the readers whose emails were not tracked. */
-export const matchesUntracked = ({ signal, happened }: HistoryCondition) =>
+/** Whether a row is “did not open” or “did not click”. */
+export const asksAboutIgnoring = ({ signal, happened }: HistoryCondition) =>
   !happened && (signal === "email.opened" || signal === "email.clicked");
 
 /** The test that the customer was sent a tracked email among those that a row asks about. */
@@ -232,7 +245,7 @@ function parseOnlyTrackedRow(source: string): HistoryCondition | undefined {
   const [, first, test] = /^\((!happened\(.*\)) && (happened\("email\.sent".*\))\)$/.exec(source) ?? [];
   if (first === undefined) return undefined;
   const row = parseHistoryCondition(first) ?? parseLinkClickCondition(first);
-  const fits = row && matchesUntracked(row) && printTrackedEmailTest(row) === test;
+  const fits = row && asksAboutIgnoring(row) && printTrackedEmailTest(row) === test;
   return fits ? { ...row, onlyTracked: true, source } : undefined;
 }
 
@@ -245,13 +258,28 @@ function parseLinkClickCondition(source: string): HistoryCondition | undefined {
 
 function parseHistoryCondition(source: string): HistoryCondition | undefined {
   const match =
-    /^(!?)\s*happened\(\s*(["']?)([\p{L}\d_.-]*)\2\s*(?:,\s*(["']?)((?:\d+[smhdw])+)\4\s*)?(?:,\s*(signal\.data\.(?:journey|template) == "[\w.-]+"))?\)$/u.exec(
+    /^(!?)\s*(happened|earlier|ignored)\(\s*(["']?)([\p{L}\d_.-]*)\3\s*(?:,\s*(["']?)((?:\d+[smhdw])+)\5\s*)?(?:,\s*(signal\.data\.(?:journey|template) == "[\w.-]+"))?\)$/u.exec(
       source,
     );
   if (!match) return undefined;
-  const [signal, email] = [match[3] ?? "", match[6]];
+
+  const [, not, call, , signal = "", , within = "", email] = match;
   if (email && !emailVerbs.has(signal)) return undefined;
-  return { kind: "history", signal, happened: !match[1], within: match[5] ?? "", ...(email && { email }) };
+  const row: HistoryCondition = { kind: "history", signal, happened: !not, within, ...(email && { email }) };
+  if (call !== "ignored") return call === "earlier" ? { ...row, call } : row;
+
+  const ignoring: HistoryCondition = { ...row, happened: false, call };
+  return !not && asksAboutIgnoring(ignoring) ? ignoring : undefined;
+}
+
+/** `happened` with a condition on the signal, which only an audience can have. */
+function parseFilteredHistory(source: string): HistoryCondition | undefined {
+  const [, start, where] = /^(!?happened\([^,]+(?:,\s*["']?(?:\d+[smhdw])+["']?)?),(.+)\)$/s.exec(source) ?? [];
+  if (where === undefined || !/^!?happened\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
+
+  const row = parseHistoryCondition(`${start})`);
+  const isOneArgument = maskNestedParts(where)?.includes(",") === false;
+  return row && isOneArgument && !emailVerbs.has(row.signal) ? { ...row, where: where.trim() } : undefined;
 }
 
 function parseRow(source: string): FieldCondition | undefined {

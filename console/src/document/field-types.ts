@@ -6,6 +6,14 @@ import { dateOperators } from "./date-tests";
 /** `texts`, `numbers` and `objects` are lists. `digits` is text that an audience can also read as a number. */
 export type FieldType = "text" | "digits" | "number" | "boolean" | "date" | "texts" | "numbers" | "objects";
 
+/** By the kind of a meaning's field. The other kinds are text. */
+export const meantFieldTypes: Partial<Record<string, FieldType>> = {
+  amount: "number",
+  time: "date",
+  boolean: "boolean",
+  names: "texts",
+};
+
 const valueOperators = ["is", "is_not", "in", "not_in"] as const;
 const listOperators = ["includes", "not_includes", "empty", "not_empty"] as const;
 const textOperators = ["contains", "not_contains", "starts", "ends"] as const;

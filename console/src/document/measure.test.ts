@@ -3,23 +3,24 @@ import { suggestRecipientLimit, suggestDailyLimit } from "./ceilings";
 import { parseCondition, parseMembership } from "./condition";
 import { blankRow, printCondition } from "./condition-edit";
 import { conditionLabel, triggerLabel } from "./labels";
-import {
-  type MeasureCondition,
-  audienceLabel,
-  blankMeasure,
-  isUnfinished,
-  parseMeasure,
-  printMeasure,
-} from "./measure";
+import { type MeasureCondition, audienceLabel, isUnfinished, parseMeasure, printMeasure } from "./measure";
 
 const measure = (parts: Partial<MeasureCondition>): MeasureCondition => ({
-  ...blankMeasure,
+  sum: undefined,
+  within: "30d",
+  where: "",
+  operator: "at_least",
   signal: "shop.order",
   value: "2",
   ...parts,
 });
 
 test.each<[Partial<MeasureCondition>, string]>([
+  [{ within: "" }, 'count("shop.order") >= 2'],
+  [
+    { within: "", sum: "signal.data.total", where: "signal.data.paid == true" },
+    'sum("shop.order", signal.data.total, signal.data.paid == true) >= 2',
+  ],
   [{}, 'count("shop.order", "30d") >= 2'],
   [{ operator: "is", value: "0", within: "1d12h" }, 'count("shop.order", "1d12h") == 0'],
   [{ sum: "signal.data.total", operator: "less", value: "-2.5" }, 'sum("shop.order", "30d", signal.data.total) < -2.5'],
@@ -48,7 +49,6 @@ test("a measure condition accepts unquoted signal types and periods", () => {
 
 test.each<Partial<MeasureCondition>>([
   { signal: "" },
-  { within: "" },
   { value: "" },
   { sum: "" },
   { sum: "", signal: "", within: "", value: "" },

@@ -7,12 +7,12 @@ import {
   parseCondition,
   operatorSymbols,
   maskNestedParts,
+  splitTopLevel,
 } from "./condition";
-import { missingRowInput, printCondition, flattenRows } from "./condition-edit";
-import { spellOutDuration } from "./duration";
+import { lacksOperand, missingRowInput, printCondition, flattenRows } from "./condition-edit";
 import { fieldLabel } from "./labels";
 import { hasBlankSubscriberCondition } from "./subscriber-tests";
-import { conditionClause } from "./wording/conditions";
+import { conditionClause, periodOf, signalFilterClause } from "./wording/conditions";
 import { quotedSignal } from "./wording/signals";
 import { type Wording, technicalWording } from "./wording/vocabulary";
 
@@ -24,28 +24,12 @@ export interface MeasureCondition {
   /** The property to add up; undefined for a count. */
   sum: string | undefined;
   signal: string;
+  /** A duration; blank for all time. */
   within: string;
   /** A condition on the signal. */
   where: string;
   operator: ComparisonOperator;
   value: string;
-}
-
-export const blankMeasure: MeasureCondition = {
-  sum: undefined,
-  signal: "",
-  within: "30d",
-  where: "",
-  operator: "at_least",
-  value: "",
-};
-
-function splitArguments(source: string): string[] {
-  let from = 0;
-  return (maskNestedParts(source)?.split(",") ?? []).map(({ length }) => {
-    from += length + 1;
-    return source.slice(from - length - 1, from - 1).trim();
-  });
 }
 
 const unquote = (text: string) => text.replace(/^(["'])(.*)\1$/, "$2");
@@ -55,24 +39,19 @@ export function parseMeasure(source: string): MeasureCondition | undefined {
   const outline = /^(count|sum)\((_*)\)\s*([=!]=|[<>]=?)\s*(\S*)$/.exec(maskNestedParts(source) ?? "");
   if (!outline) return undefined;
   const [, name = "", inside = "", symbol, value = ""] = outline;
-  const [type = "", period = "", ...more] = splitArguments(
-    source.slice(name.length + 1, name.length + 1 + inside.length),
-  );
+  const list = source.slice(name.length + 1, name.length + 1 + inside.length);
+  const [type = "", ...more] = splitTopLevel(list, maskNestedParts(list) ?? "", ",");
   const signal = unquote(type);
-  const within = unquote(period);
+  const within = /^(?:\d+[smhdw])+$/.test(unquote(more[0] ?? "")) ? unquote(more.shift() ?? "") : "";
   const sum = name === "sum" ? (more.shift() ?? "") : undefined;
   const operator = comparisonOperators.find((key) => operatorSymbols[key] === symbol);
   const fits =
-    more.length <= 1 &&
-    /^[\w.-]*$/.test(signal) &&
-    /^(?:\d+[smhdw])*$/.test(within) &&
-    (!sum || isField(sum)) &&
-    (value === "" || isNumber(value));
+    more.length <= 1 && /^[\w.-]*$/.test(signal) && (!sum || isField(sum)) && (value === "" || isNumber(value));
   return operator && fits ? { sum, signal, within, where: more[0] ?? "", operator, value } : undefined;
 }
 
 export function printMeasure({ sum, signal, within, where, operator, value }: MeasureCondition): string {
-  const quoted = [signal, within].map((text) => text && `"${text}"`);
+  const quoted = [signal && `"${signal}"`, ...(within === "" ? [] : [`"${within}"`])];
   const parts = [...quoted, ...(sum === undefined ? [] : [sum]), ...(where === "" ? [] : [where])];
   return `${sum === undefined ? "count" : "sum"}(${parts.join(", ")}) ${operatorSymbols[operator]} ${value}`.trim();
 }
@@ -88,10 +67,13 @@ const collectMeasures = (condition: Condition): MeasureCondition[] =>
 export function isUnfinished(source: string): boolean {
   const condition = parseCondition(source);
   return (
-    flattenRows(condition).some((row) => missingRowInput(row) !== undefined) ||
+    lacksOperand(source) ||
+    flattenRows(condition).some(
+      (row) => missingRowInput(row) !== undefined || (row.kind === "history" && isUnfinished(row.where ?? "")),
+    ) ||
     hasBlankSubscriberCondition(condition) ||
     collectMeasures(condition).some(
-      ({ sum, signal, within, where, value }) => [sum, signal, within, value].includes("") || isUnfinished(where),
+      ({ sum, signal, where, value }) => [sum, signal, value].includes("") || isUnfinished(where),
     )
   );
 }
@@ -105,11 +87,10 @@ function describeCondition(condition: Condition, nested: boolean, wording: Wordi
   }
   const measure = condition.kind === "expression" ? parseMeasure(condition.source) : undefined;
   if (!measure) return conditionClause(printCondition(condition), wording);
-  const { sum, signal, within, where, operator, value } = measure;
+  const { sum, signal, where, operator, value } = measure;
   const subject = sum === undefined ? "count" : `sum of ${fieldLabel(sum)}`;
-  const filter = where && ` (${conditionClause(where, wording)})`;
-  const period = spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "");
-  return `${subject} ${sum === undefined ? "of" : "in"} ${quotedSignal(signal, wording)}${filter} in the last ${period} ${operatorLabels[operator]} ${value}`;
+  const filter = signalFilterClause(signal, where, wording);
+  return `${subject} ${sum === undefined ? "of" : "in"} ${quotedSignal(signal, wording)}${filter}${periodOf(measure)} ${operatorLabels[operator]} ${value}`;
 }
 
 /** An audience's condition in plain words. */

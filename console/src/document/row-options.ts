@@ -1,6 +1,6 @@
 /** The options of a condition row: ignoring letter case, and including customers who have no value. */
 import { caselessOperators } from "./caseless-tests";
-import { type FieldCondition, canIncludeMissing, isCustomerField } from "./condition";
+import { type FieldCondition, canIncludeMissing, isCustomerField, isProductsField } from "./condition";
 import { isAmbiguous } from "./condition-edit";
 import { type FieldType, operatorFitsType } from "./field-types";
 
@@ -18,9 +18,11 @@ export function withDefaultOptions(
   typeOf: (field: string) => FieldType | undefined,
 ): FieldCondition {
   const offersCase = (row: FieldCondition) => canIgnoreCase(row, typeOf(row.field));
+  // Nobody sells both a "Wool rug" and a "wool rug".
+  const namesProduct = isProductsField(after.field) && caselessOperators.includes(after.operator) && after.value !== "";
   return {
     ...after,
-    ignoresCase: offersCase(after) && (after.ignoresCase || !offersCase(before)),
+    ignoresCase: namesProduct || (offersCase(after) && (after.ignoresCase || !offersCase(before))),
     includesMissing: canIncludeMissing(after) && (after.includesMissing || !canIncludeMissing(before)),
   };
 }

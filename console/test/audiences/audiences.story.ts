@@ -7,7 +7,16 @@ import { afterEach, expect, inject, test } from "vitest";
 import { Audiences, AudienceState, BroadcastState } from "../../src/api/audiences/audiences";
 import { SuppressionReason, Suppressions } from "../../src/api/generated/sojourn/v1/suppressions_pb";
 import { parsePlainValue } from "../../src/document";
-import { blankCanvas, button, chooseOption, fillField, field, group } from "../support/canvas";
+import {
+  addCondition,
+  blankCanvas,
+  button,
+  chooseOption,
+  field,
+  fillField,
+  group,
+  limitToLast,
+} from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers, type User } from "../support/user";
 import { runId, send, type Step, waiveConsent } from "../support/world";
@@ -101,11 +110,10 @@ test("a journey emails current and future members of an audience of Pro customer
   await user.sees("Did you mean “customer.plan”?");
   await fillField(page, "Field", "plan");
   await user.sees("4 of 5 customers");
-  await button(page, "Add earlier signal").click();
+  await addCondition(page, "app.login");
   const second = group(page, "Condition 2");
-  await fillField(second, "Earlier signal", "app.login");
-  await fillField(second, "In the last", "14");
-  await chooseOption(second, "Operator", "did not happen in the last");
+  await limitToLast(second, 14);
+  await chooseOption(second, "Operator", "did not happen");
   await page.getByText("More options").click();
   await fillField(page, "Journeys react after", "0");
   await user.sees("2 of 5 customers");
@@ -132,10 +140,10 @@ test("a journey emails current and future members of an audience of Pro customer
 
   // An edit says whom it would remove. It is not saved.
   await user.link("Edit").click();
-  await button(page, "Add count or sum").click();
+  await addCondition(page, "app.login");
   const third = group(page, "Condition 3");
-  await fillField(third, "Signal", "app.login");
-  await fillField(third, "In the last", "18");
+  await chooseOption(third, "Operator", "number of times");
+  await limitToLast(third, 18);
   await fillField(third, "Value", "1");
   await user.sees("Saving adds 0 members and removes 1.");
   await checkAccessibility(user, "audience-editor");
@@ -150,7 +158,7 @@ test("a journey emails current and future members of an audience of Pro customer
   await button(panel, "Add exit rule").click();
   await chooseOption(panel, "Trigger", "Leaves an audience");
   await chooseOption(panel, "Audience", "Dormant Pro");
-  await button(panel, "Add audience").click();
+  await addCondition(panel, "Is in an audience");
   await chooseOption(group(panel, "Condition 1"), "Audience", "Dormant Pro");
   await chooseOption(panel, "Operator", "Is not in audience");
   await addEmail(canvas, "Miss you");
@@ -325,17 +333,15 @@ test("a broadcast shows each recipient's result, and an audience finds those who
   await user.link("Audiences").click();
   await user.link("New audience").click();
   await fillField(page, "Name", "Not opened");
-  await button(page, "Remove condition").click();
   for (const [number, verb] of [
     [1, "Was sent"],
     [2, "Did not open"],
   ] as const) {
-    await button(page, "Add email activity").click();
-    await chooseOption(group(page, `Condition ${number}`), "Email activity", verb);
+    await addCondition(page, `${verb} an email`);
     await chooseOption(group(page, `Condition ${number}`), "Email", "Broadcast “Spring”");
   }
-  await user.sees("1 of 3 customers");
-  await user.sees(/were not tracked for broadcast spring/);
+  // The broadcast was not tracked, so nobody is known to have ignored it.
+  await user.sees("0 of 3 customers");
   await checkAccessibility(user, "email-conditions");
   expect(user.errors).toEqual([]);
 });

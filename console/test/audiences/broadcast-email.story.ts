@@ -1,7 +1,7 @@
 // A broadcast with its own email, from its draft to the follow-up on one link.
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { sharedBrowser } from "../support/browser";
-import { button, chooseOption, fillField, field, group } from "../support/canvas";
+import { addCondition, button, chooseOption, field, fillField, group } from "../support/canvas";
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithTracking } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
@@ -129,9 +129,7 @@ test(
     await user.link("Audiences").click();
     await user.link("New audience").click();
     await fillField(page, "Name", "Likes hats");
-    await button(page, "Remove condition").click();
-    await button(page, "Add email activity").click();
-    await chooseOption(page, "Email activity", "Clicked");
+    await addCondition(page, "Clicked an email");
     await chooseOption(page, "Email", "Broadcast “Sale”");
     await chooseOption(page, "Link", "Coats (https://shop.test/coats)");
     await user.sees("0 of 2 customers");

@@ -4,7 +4,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { Meanings } from "../../src/api/generated/sojourn/v1/meanings_pb";
 import { sharedBrowser } from "../support/browser";
-import { button, chooseOption, fillField } from "../support/canvas";
+import { addCondition, button, chooseOption, fillField, limitToLast } from "../support/canvas";
 import { saveScreenshot } from "../support/screens";
 import { startSojournWithPublicUrl } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
@@ -40,7 +40,7 @@ test("orders are chosen by mouse and read back in words", { tags: ["slow"], time
   await user.open(`/w/${workspace}/audiences`);
   await user.link("Create an audience").click();
   await fillField(page, "Name", "Big spenders");
-  await button(page, "Add order condition").click();
+  await addCondition(page, "Number of orders");
   await fillField(page, "Value", "2");
   await user.sees("1 of 3 customers");
   await chooseOption(page, "Orders", "Last order");
@@ -49,7 +49,7 @@ test("orders are chosen by mouse and read back in words", { tags: ["slow"], time
   await chooseOption(page, "Orders", "Amount spent");
   await chooseOption(page, "Operator", "is at least");
   await fillField(page, "Value", "100");
-  await fillField(page, "In the last", "90");
+  await limitToLast(page, 3, "months");
   await user.sees("1 of 3 customers");
   await saveScreenshot(user, "purchases-audience");
   await button(page, "Save…").click();

@@ -3,13 +3,15 @@ import type { Locator } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../../src/document";
 import {
+  addCondition,
   addToStage,
   blankCanvas,
   button,
   chooseOption,
-  fillField,
   field,
+  fillField,
   group,
+  limitToLast,
   startPlainEmail,
 } from "../support/canvas";
 import { pickValue, suggestedValues } from "../support/picker";
@@ -48,8 +50,8 @@ test("an abandoned cart journey that emails every three days until purchase is b
   });
   await fillField(panel, "Name", "Abandoned cart");
   await fillField(panel, "Signal", "cart.updated");
-  const filter = group(panel, "Signal filter");
-  await button(filter, "Add condition").click();
+  const filter = group(panel, "Only if");
+  await addCondition(filter, "Another field…");
   await fillField(filter, "Field", "total");
   await chooseOption(filter, "Operator", "is greater than");
   await fillField(filter, "Value", "20");
@@ -57,8 +59,9 @@ test("an abandoned cart journey that emails every three days until purchase is b
   await fillField(panel, "Signal", "cart.emptied");
   await chooseOption(panel, "Outcome", "Custom…");
   await fillField(panel, "Custom outcome", "Cart emptied");
-  await fillField(panel, "Wait before re-entry", "1");
-  await chooseOption(panel, "Wait before re-entry: unit", "weeks");
+  await chooseOption(panel, "How often", "Again only after a pause");
+  await fillField(panel, "Pause after leaving", "1");
+  await chooseOption(panel, "Pause after leaving: unit", "weeks");
 
   await addStage("Cart open");
   await addToStage(page, "repeat");
@@ -185,7 +188,7 @@ test(
     await chooseOption(panel, "Next stage", "New end stage: converted");
     await chooseOption(panel, "Add to actions on transition", "Create task");
     await fillField(panel, "Title", "Call the attendee");
-    await fillField(panel, "Queue", "sales");
+    await fillField(panel, "Assign to", "sales");
     await fillField(panel, "Due in", "2");
     await fillField(panel, "Outcomes", "won");
     await fillField(panel, "Outcomes", "lost");
@@ -321,11 +324,11 @@ test(
     await fillField(panel, "Name", "Loan");
     await expectSuggestions(field(panel, "Signal")).toContain("loan.applied");
     await fillField(panel, "Signal", "loan.applied");
-    await button(panel, "Add earlier signal").click();
+    await addCondition(panel, "Something else…");
     await panel.getByText("Enter a signal for each condition.").waitFor();
-    await fillField(panel, "Earlier signal", "loan.declined");
-    await chooseOption(panel, "Operator", "did not happen");
-    await fillField(panel, "In the last", "30");
+    await fillField(panel, "What they did", "loan.declined");
+    await chooseOption(panel, "Operator", "did not happen before");
+    await limitToLast(panel, 30);
 
     await addStage("Documents");
     await addTransition();
@@ -444,16 +447,16 @@ stages:
   - { stage: done, end: converted }
 `;
   await api.journeys.publish({ workspace, text, actor: "Ada" });
-  const { user, page, panel } = await blankCanvas(workspace);
+  const { user, page, panel } = await blankCanvas(workspace, { developer: true });
   await user.open(`/w/${workspace}/journeys/shop/edit#at=open/1&view=stages`);
   await fillField(panel, "Signal", "Invite Sent");
   await panel.getByText(/^A signal name cannot contain spaces/).waitFor();
   await user.sees("No changes");
   await fillField(panel, "Signal", "");
 
-  const conditions = group(panel, "Conditions");
+  const conditions = group(panel, "Only if");
   expect(await field(conditions, "Expression").inputValue()).toBe("size(customer.tags)>0");
-  await button(conditions, "Add group").click();
+  await addCondition(conditions, "A group of conditions");
   await conditions.getByText("Enter a field for each condition.").waitFor();
   expect(await button(page, "Publish…").isDisabled()).toBe(true);
   const [first, second] = [1, 2].map((row) => group(group(conditions, "Group 3"), `Condition ${row}`)) as [
@@ -487,6 +490,7 @@ stages:
 
   // The server's own messages appear at the field too.
   await button(page, "Journey settings").click();
+  await panel.getByText("More options").last().click();
   await fillField(panel, "Time zone", "Mars/Olympus");
   await panel.locator('[data-path="zone"]').getByText("Mars/Olympus").waitFor();
   expect(user.errors).toEqual([]);

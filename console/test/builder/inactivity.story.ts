@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { afterEach, expect, inject, test } from "vitest";
 import { parsePlainValue } from "../../src/document";
-import { blankCanvas, chooseOption, fillField, field } from "../support/canvas";
+import { blankCanvas, chooseOption, chooseRareOption, field, fillField } from "../support/canvas";
 import { apiOf } from "../support/server";
 import { releaseAllUsers } from "../support/user";
 import { runId, send } from "../support/world";
@@ -62,7 +62,7 @@ test("delays and dates use the customer's time zone and chosen weekdays", { tags
 
   await select("new_stage");
   await addTransition("Time delay");
-  await chooseOption(panel, "Wait: type", "Calendar period");
+  await chooseRareOption(panel, "Wait: type", "Calendar period");
   await fillField(panel, "Period", "3");
   await field(panel, "Fri").check();
   await saveScreenshot(page, "calendar-form");

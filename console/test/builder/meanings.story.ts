@@ -5,7 +5,16 @@ import { HOUR, DAY } from "../businesses/support/calendar";
 import { connectShopify } from "../businesses/support/connection";
 import { expectPlainWords } from "../businesses/support/plain-words";
 import { type Line, type Order, orderBody, refundBody } from "../businesses/support/shopify";
-import { blankCanvas, button, chooseOption, field, fillField, group, startPlainEmail } from "../support/canvas";
+import {
+  addCondition,
+  blankCanvas,
+  button,
+  chooseOption,
+  field,
+  fillField,
+  group,
+  startPlainEmail,
+} from "../support/canvas";
 import { pickSuggestion } from "../support/picker";
 import { saveScreenshot } from "../support/screens";
 
@@ -26,7 +35,7 @@ test("a shop thanks its customers for each large order that is not refunded", { 
   await user.type("places");
   await user.press("Enter");
 
-  const filter = group(panel, "Signal filter");
+  const filter = group(panel, "Only if");
   await button(filter, "Add condition").click();
   await chooseOption(filter, "Field", "Total");
   await chooseOption(filter, "Operator", "is greater than");
@@ -82,10 +91,10 @@ test("a shop sends a guide for one product, and reminds those who did not click 
   const { user, page, panel, block } = await blankCanvas(workspace, { base: server.page });
   await fillField(panel, "Name", "Fern care");
   await pickSuggestion(field(panel, "Signal"), /^Places an order in Shopify/);
-  const filter = group(panel, "Signal filter");
+  const filter = group(panel, "Only if");
   await button(filter, "Add condition").click();
   await chooseOption(filter, "Field", "Products");
-  await fillField(filter, "Value", "Boston fern");
+  await fillField(filter, "Product", "Boston fern");
   await user.sees("Places an order in Shopify, if the order includes Boston fern");
 
   await block("Email").click();
@@ -97,8 +106,7 @@ test("a shop sends a guide for one product, and reminds those who did not click 
   await block("Wait").click();
   await fillField(panel, "Wait", "2");
   await block("Branch").click();
-  await button(panel, "Add email activity").click();
-  await chooseOption(panel, "Email activity", "Did not click");
+  await addCondition(panel, "Did not click an email");
   await chooseOption(panel, "Email", "the email “Fern guide”");
   await user.sees("Did they not click the email “Fern guide”?");
   await saveScreenshot(user, "branch-on-click");

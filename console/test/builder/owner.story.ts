@@ -14,6 +14,7 @@ test("an owner set in the builder is assigned the journey's task, and records ca
   const { user, page, panel, addBlock, card, publish, addStage } = await blankCanvas(workspace, { stages: true });
   await fillField(panel, "Name", "Deal");
   await fillField(panel, "Signal", "deal.created");
+  await panel.getByText("More options").last().click();
   await fillField(panel, "Owner", "rita@example.org");
   await button(panel, "Email the owner on every move").click();
   expect(await field(panel, "Recipient").inputValue()).toBe("owner");

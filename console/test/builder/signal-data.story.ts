@@ -226,7 +226,7 @@ test("a reminder waits for the trigger's date, and shows a later signal's field"
   await fillField(panel, "Name", "Visit");
   await fillField(panel, "Signal", "diary.booking.made");
   await chooseOption(panel, "How often", "Once per booking (id: a)");
-  await button(group(panel, "Signal filter"), "Add condition").click();
+  await button(group(panel, "Only if"), "Add condition").click();
   await fillField(panel, "Field", "kind");
   await fillField(panel, "Value", "visit");
   await block("Wait for a signal").click();

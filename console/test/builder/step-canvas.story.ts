@@ -136,6 +136,9 @@ test("an email's panel changes its subject, previews the latest signal and sends
   expect(await page.locator("[data-visited]").count()).toBe(4);
 
   // Looking at a journey in either view leaves its file alone.
+  expect(await button(page, "Stages").count()).toBe(0);
+  await page.evaluate(() => localStorage.setItem("developer-mode", "on"));
+  await page.reload();
   await button(page, "Stages").click();
   await page.locator('[data-stage="reminded"]').waitFor();
   await button(page, "Steps").click();

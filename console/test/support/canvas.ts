@@ -18,6 +18,27 @@ export async function chooseOption(scope: Page | Locator, label: string, option:
   else await pickSuggestion(control, option);
 }
 
+/** Chooses an option that a drop-down lists only after "More…". */
+export async function chooseRareOption(scope: Page | Locator, label: string, option: string) {
+  await chooseOption(scope, label, "More…");
+  await chooseOption(scope, label, option);
+}
+
+/** Adds a condition by its title in the list. A blank condition shows the list without a click on the button. */
+export async function addCondition(scope: Page | Locator, title: string | RegExp) {
+  const list = scope.getByPlaceholder("Search for a condition").first();
+  await list.or(button(scope, "Add condition")).first().waitFor();
+  if (!(await list.isVisible())) await button(scope, "Add condition").click();
+  await pickSuggestion(list, title);
+}
+
+/** Limits a condition that covers all time to a period. */
+export async function limitToLast(scope: Page | Locator, count: number, unit = "days") {
+  await chooseOption(scope, "When", "in the last");
+  await chooseOption(scope, "In the last: unit", unit);
+  await fillField(scope, "In the last", String(count));
+}
+
 export async function startPlainEmail(scope: Page | Locator, subject: string) {
   await button(scope, "Write plain text instead").click();
   await fillField(scope, "Subject", subject);

@@ -15,15 +15,22 @@ export interface SignalChoice {
   detail?: string;
   group: string;
   event?: BusinessEvent;
+  /** A business event stands for this type, or only Sojourn itself has a use for it. */
+  isRare?: boolean;
 }
 
 const NOT_RECEIVED = "not received yet";
+
+const isInternal = (type: string) => /^(?:console|path_finder)\./.test(type);
 
 /** It contains a space, so it cannot be mistaken for a type. */
 export const eventChoiceValue = ({ meaning, source }: BusinessEvent) => `${meaning} ${source}`;
 
 /** The choices that stand for a single type. A form that cannot write a condition offers only these. */
-export const onlyTypes = (choices: readonly SignalChoice[]) => choices.filter(({ event }) => !event);
+export const onlyTypes = (choices: readonly SignalChoice[]): SignalChoice[] =>
+  choices
+    .filter(({ event }) => !event)
+    .map((choice) => Object.assign({}, choice, { isRare: isInternal(choice.value) }));
 
 /** `named` are more types to offer, such as those that a draft uses. */
 export function useSignalChoices(workspace: string, named: readonly string[] = []): SignalChoice[] {
@@ -48,18 +55,23 @@ export function useSignalChoices(workspace: string, named: readonly string[] = [
 
     const presets = (integrations ?? []).flatMap(({ incoming, preset }) => (incoming && preset ? [preset] : []));
     const groups = new Map([
-      ...presets.flatMap(({ title, signals }) => signals.map(({ type }) => [type, `All signals of ${title}`] as const)),
+      ...presets.flatMap(({ title, signals }) =>
+        signals.map(({ type }) => [type, `Other signals of ${title}`] as const),
+      ),
       ...[...emailSignalTitles.keys()].map((type) => [type, "Emails"] as const),
     ]);
     const arrived = new Set(received?.filter(({ lastSeen }) => lastSeen !== undefined).map(({ type }) => type));
     const others = [...(received ?? []).map(({ type }) => type), ...namedTypes.split(" ")]
       .filter((type) => type !== "" && !groups.has(type))
-      .toSorted();
+      .toSorted((a, b) => signalTitle(a, { vocabulary }).localeCompare(signalTitle(b, { vocabulary })));
+    // Any change to an order counts as its update, which does not make "Order paid" the same thing.
+    const meant = new Set(events.flatMap(({ event }) => (event.meaning === "order.updated" ? [] : event.on)));
     const types = [...new Set([...others, ...groups.keys()])].map((type) => ({
       value: type,
       title: signalTitle(type, { vocabulary }),
       detail: arrived.has(type) || groups.has(type) || !received ? undefined : NOT_RECEIVED,
       group: groups.get(type) ?? (events.length > 0 || presets.length > 0 ? "Other signals" : "Signals"),
+      isRare: meant.has(type) || isInternal(type),
     }));
     return [...events, ...types];
   }, [vocabulary, sources, received, integrations, namedTypes]);

@@ -3,6 +3,7 @@
 import { type ComponentProps, type KeyboardEvent, useEffect, useEffectEvent, useId, useRef, useState } from "react";
 import { type DurationUnit, parseDuration, durationUnits } from "../../document/duration";
 import { announce } from "../announce";
+import { MORE_OPTION, useExpandableOptions } from "../short-list";
 import style from "./controls.module.css";
 
 export const controlClass = style.control;
@@ -128,20 +129,31 @@ interface SelectProps extends Omit<ComponentProps<"select">, "value" | "onChange
   value: string;
   /** Labels by value, in order. */
   options: readonly (readonly [string, string])[];
+  /** The values that are listed only after "More…" is chosen. */
+  rare?: readonly string[];
   choose: (value: string) => void;
 }
 
 /** A value that is not among the options is shown as it is written, so it is never replaced unnoticed. */
-export const Select = ({ value, options, choose, className = style.control, ...others }: SelectProps) => (
-  <select {...others} className={className} value={value} onChange={(event) => choose(event.target.value)}>
-    {!options.some(([option]) => option === value) && <option value={value}>{value || "Choose…"}</option>}
-    {options.map(([option, label]) => (
-      <option key={option} value={option}>
-        {label}
-      </option>
-    ))}
-  </select>
-);
+export function Select({ value, options, rare, choose, className = style.control, ...others }: SelectProps) {
+  const all = options.map(([option, label]) => ({ value: option, label, isRare: rare?.includes(option) }));
+  const { listed, hasMore, expand } = useExpandableOptions(all, value);
+  return (
+    <select
+      {...others}
+      className={className}
+      value={value}
+      onChange={({ target }) => (target.value === MORE_OPTION.value ? expand(target) : choose(target.value))}
+    >
+      {!options.some(([option]) => option === value) && <option value={value}>{value || "Choose…"}</option>}
+      {(hasMore ? [...listed, MORE_OPTION] : listed).map((option) => (
+        <option key={option.value} value={option.value}>
+          {option.label}
+        </option>
+      ))}
+    </select>
+  );
+}
 
 const unitOptions = Object.entries(durationUnits).map(([unit, { name }]) => [unit, `${name}s`] as const);
 

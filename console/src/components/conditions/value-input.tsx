@@ -1,7 +1,8 @@
 // The value of a condition row, in the control that suits its operator.
 import { type FieldCondition, isNumber, operandKindOf } from "../../document/condition";
 import { isDay } from "../../document/date-tests";
-import { CommittingInput, DurationInput } from "./controls";
+import { CommittingInput } from "./controls";
+import { PeriodInput } from "./period-input";
 
 export const checkNumber = (value: string) =>
   value === "" || isNumber(value) ? undefined : "Enter a number, such as 1250.5.";
@@ -25,7 +26,7 @@ export function ValueInput({ row: { operator, value }, examples, numeric, commit
     case "none":
       return null;
     case "duration":
-      return <DurationInput control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
+      return <PeriodInput label="Period" text={value} commit={commit} />;
     case "day":
       return (
         <CommittingInput

@@ -20,6 +20,7 @@ import { spellOutDuration } from "../duration";
 import { readEmailActivities } from "../email-activity";
 import { humaniseId } from "../ids";
 import { type CompletionCondition, toCompletionCondition } from "../results";
+import { type Statement, parseStatement } from "../statements";
 import { parseSubscriberCondition } from "../subscriber-tests";
 import { readSelection } from "./events";
 import {
@@ -50,8 +51,6 @@ interface ConditionWords {
 export const CUSTOM_CONDITION = "a custom condition";
 
 const customWords: ConditionWords = { statement: `${CUSTOM_CONDITION} is met`, question: `is ${CUSTOM_CONDITION} met` };
-
-const FILTERED_HISTORY_PATTERN = /^(!?)happened\("([\w.-]+)"(?:, "?((?:\d+[smhdw])+)"?)?, (.+)\)$/s;
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 
@@ -194,19 +193,24 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
   };
 }
 
-const periodOf = ({ within }: Pick<HistoryCondition, "within">) =>
+export const periodOf = ({ within }: Pick<HistoryCondition, "within">) =>
   within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
 
-/** `where` is a condition on the signal, which must be that of a business event. */
-function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""): ConditionWords {
-  const { signal, happened, email, link, onlyTracked } = row;
-  const period = periodOf(row);
+/** " (the order includes Wool rug)", or nothing without a filter. */
+export function signalFilterClause(signal: string, filter: string, wording: Wording): string {
+  const { events } = readSelection([signal], "", wording.vocabulary.events);
+  return filter && ` (${allConditionsClause([filter], { ...wording, signals: [signal], events })})`;
+}
+
+function describeHistory(row: HistoryCondition, wording: RuleWording): ConditionWords {
+  const { signal, happened, call, email, link, onlyTracked, where = "" } = row;
   const [, scope, emailName] = /^signal\.data\.(\w+) == "(.+)"$/.exec(email ?? "") ?? [];
   const url = link && filteredUrl(link);
 
   const { events, filter } = readSelection([signal], where, wording.vocabulary.events);
-  const [event] = filter === "" ? events : [];
-  if (where !== "" && !event) return customWords;
+  const [event] = events;
+  const period = (periodOf(row) || (call === "earlier" ? " before" : "")) + signalFilterClause(signal, filter, wording);
+  const hasOpposite = !happened && !onlyTracked && call !== "ignored";
 
   const emails = emailName
     ? `${scope === "journey" ? "an email of" : "the email"} “${humaniseId(emailName)}”`
@@ -223,7 +227,7 @@ function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""
     return {
       statement: happened ? `they ${past}${ending}` : `they ${auxiliary} not${action}`,
       question: `${auxiliary} they${not}${action}`,
-      opposite: happened || onlyTracked ? undefined : `they ${past}${period}`,
+      opposite: hasOpposite ? `they ${past}${period}` : undefined,
     };
   }
 
@@ -232,14 +236,14 @@ function describeHistory(row: HistoryCondition, wording: RuleWording, where = ""
   return {
     statement: `${subject} ${happened ? "happened" : "did not happen"}${period}`,
     question: `did ${subject}${happened ? "" : " not"} happen${period}`,
-    opposite: happened || onlyTracked ? undefined : `${subject} happened${period}`,
+    opposite: hasOpposite ? `${subject} happened${period}` : undefined,
   };
 }
 
 /** Alternatives that share a period, as a nudge has up to twenty: "any of A, B or C happened in the last 4 days". */
 function describeAnyHistory(items: readonly Condition[], wording: RuleWording): ConditionWords | undefined {
   const rows = items.flatMap((item) =>
-    item.kind === "history" && item.happened && !item.email && !item.link ? item : [],
+    item.kind === "history" && item.happened && !item.call && !item.email && !item.link && !item.where ? item : [],
   );
   const [first] = rows;
   if (!first || rows.length < 2 || rows.length < items.length || rows.some(({ within }) => within !== first.within))
@@ -282,13 +286,6 @@ function describeComparison(source: string, wording: RuleWording): ConditionWord
   const verb = (kind === "amount" && amountOperators[row.operator]) || operatorLabels[row.operator];
   const predicate = verb + describeOperand(row);
   return { statement: `${name} ${predicate}`, question: askAbout(name, predicate) };
-}
-
-/** `happened` with a condition, which only an audience can have. */
-function describeFilteredHistory(source: string, wording: RuleWording): ConditionWords | undefined {
-  const [, not, signal = "", within = "", where] = FILTERED_HISTORY_PATTERN.exec(source) ?? [];
-  if (where === undefined || !/^!?happened\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
-  return describeHistory({ kind: "history", signal, happened: !not, within }, wording, where);
 }
 
 /** A test that the rule's signal is not also another event, as an update can be both a trial and its cancellation. */
@@ -347,7 +344,17 @@ function describeRepeatedRenewal(source: string): ConditionWords | undefined {
   };
 }
 
+function describeStatement({ call, negated }: Statement): ConditionWords {
+  if (call === "subscriber") return aboutCustomer("a subscriber", negated);
+  return negated
+    ? { statement: "they have ordered before", question: "have they ordered before" }
+    : { statement: "this is their first order", question: "is this their first order" };
+}
+
 function describeExpression(source: string, wording: RuleWording): ConditionWords {
+  const statement = parseStatement(source);
+  if (statement) return describeStatement(statement);
+
   const membership = parseMembership(source);
   if (membership)
     return aboutCustomer(`in ${audienceName(membership.audience, wording) || BLANK_PLACEHOLDER}`, !membership.member);
@@ -364,7 +371,6 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
     describeSameRecord(source, wording) ??
     comparison ??
     describeRepeatedRenewal(source) ??
-    describeFilteredHistory(source, wording) ??
     describeExclusion(source, wording) ??
     describeNegatedRow(source, wording) ??
     customWords

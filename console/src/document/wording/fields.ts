@@ -1,5 +1,7 @@
 /** Names the fields that conditions and waits read: "the checkout's total". */
 import { isField, maskNestedParts } from "../condition";
+import { pathsBelow } from "../field-paths";
+import { meantFieldTypes } from "../field-types";
 import { humaniseId } from "../ids";
 import { describePurchaseValue } from "../purchases";
 import { textOf, toStringList, valueAt } from "../values";
@@ -61,6 +63,20 @@ const computedFields = (events: readonly BusinessEvent[]) =>
 
 /** The name under which a filter's rows know a field of its event. */
 export const meantFieldAlias = (name: string, source: string) => (isField(source) ? source : MEANT_PREFIX + name);
+
+/** The paths in the signal's data that only repeat one of the event's fields. Lists have more than the event takes. */
+export const repeatedDataPaths = ({ fields }: BusinessEvent): string[] =>
+  Object.entries(fields).flatMap(([name, source]) =>
+    name === "items" || name === "products" ? [] : pathsBelow("signal.data", source),
+  );
+
+/** The fields of an event that the rows of a filter can test. */
+export const filterFieldsOf = (event: BusinessEvent, meanings: Meanings) =>
+  (kindOf(meanings, event)?.fields ?? []).flatMap(({ name, title, kind }) => {
+    const source = event.fields[name];
+    if (source === undefined || kind === "items") return [];
+    return { source, expression: meantFieldAlias(name, source), title, type: meantFieldTypes[kind] ?? "text" };
+  });
 
 /** Replaces a computed field, which a filter has in parentheses. The same text as a call's argument stays. */
 const replaceComputedField = (filter: string, source: string, replacement: string) =>
@@ -152,6 +168,15 @@ export function meantFieldName({ event, field }: MeantField, meanings: Meanings)
   return standsAlone ? `the ${title}` : `the ${record}’s ${title}`;
 }
 
+/** "the order that started the journey". */
+export const startingRecordName = (meanings: Meanings, event: BusinessEvent) =>
+  `the ${recordOf(meanings, event)} that started the journey`;
+
+function startingFieldName({ event, field }: MeantField, meanings: Meanings): string {
+  const record = startingRecordName(meanings, event);
+  return field.kind === "names" ? record : `the ${uncapitalise(field.title)} of ${record}`;
+}
+
 export function describeField(field: string, wording: RuleWording): FieldWords {
   const label = fieldLabel(field);
   if (wording.isTechnical || field === "") return { name: label, subject: label };
@@ -161,7 +186,13 @@ export function describeField(field: string, wording: RuleWording): FieldWords {
 
   const meant = meaningOf(field, wording);
   if (meant) {
-    const name = meantFieldName(meant, wording.vocabulary);
+    // A rule with an order of its own must tell the two apart.
+    const hasRival =
+      field.startsWith("vars.trigger_") &&
+      wording.events?.some(
+        (event) => recordOf(wording.vocabulary, event) === recordOf(wording.vocabulary, meant.event),
+      );
+    const name = (hasRival ? startingFieldName : meantFieldName)(meant, wording.vocabulary);
     return { name, subject: name, kind: meant.field.kind };
   }
 

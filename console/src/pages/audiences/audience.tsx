@@ -18,6 +18,7 @@ import {
   ReadResult,
   Time,
   useActorFields,
+  useDeveloperMode,
 } from "../../components";
 import { ChangeTagsDialog, type TagOperation } from "../../components/tags";
 import { audienceLabel } from "../../document/measure";
@@ -25,6 +26,7 @@ import { pluralise } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { formatDuration } from "../../format/times";
 import style from "./audiences.module.css";
+import { AudienceFaults } from "./faults";
 import { MembersPanel } from "./members";
 import { StartJourneyDialog } from "../../enrolment/start-journey";
 import { ComputingTag, IncompleteNotice, isReady, AudienceUsage } from "./status";
@@ -38,6 +40,7 @@ interface Props {
 function AudienceDefinition({ workspace, audience }: Props) {
   const titles = useTitleLookup(workspace);
   const wording = useWording(workspace, undefined);
+  const isDeveloper = useDeveloperMode();
   const settle = Number(audience.settleSeconds);
   return (
     <Panel title="Definition">
@@ -49,7 +52,7 @@ function AudienceDefinition({ workspace, audience }: Props) {
           </>
         )}
         <dt>Condition</dt>
-        <dd title={audience.when}>{audienceLabel(audience.when, wording)}</dd>
+        <dd title={isDeveloper ? audience.when : undefined}>{audienceLabel(audience.when, wording)}</dd>
         <dt>Used by</dt>
         <dd>
           <AudienceUsage audience={audience} titles={titles} />
@@ -163,6 +166,7 @@ function AudienceView({ place }: { place: AudienceRoute }) {
       }
     >
       <IncompleteNotice shards={read.data?.missingShards} />
+      {read.data && <AudienceFaults workspace={workspace} saved={read.data} />}
       <ReadResult read={read}>
         {() =>
           audience && (

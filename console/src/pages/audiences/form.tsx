@@ -9,10 +9,12 @@ import { onlyTypes, useSignalChoices } from "../../api/signals/signal-choices";
 import { useTagSuggestions } from "../../api/customers/tags";
 import { useTopics } from "../../api/messaging/topics";
 import { fieldTypes } from "../../api/signals/field-types";
+import { useVocabulary } from "../../api/signals/wording";
 import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField, useDeveloperMode } from "../../components";
 import { DurationInput, CommittingInput } from "../../components/conditions/controls";
-import { ConditionRows, type ConditionVocabulary } from "../../components/conditions/rows";
+import { ConditionRows } from "../../components/conditions/rows";
+import type { ConditionVocabulary } from "../../components/conditions/vocabulary";
 import { useBroadcastTitles } from "../../api/audiences/broadcast-titles";
 import { TimeZoneField } from "../../components/time-zone-field";
 import { type ValueMap, applyChanges, setAtPath, textOf, removeKey } from "../../document";
@@ -20,6 +22,7 @@ import { emailFilter } from "../../document/condition";
 import { firstUnusedId, isDerivedId, slugify } from "../../document/ids";
 import { FilteredLinkSelect } from "../../email/link-select";
 import { journeyTitle, humaniseId } from "../../format/states";
+import { ProductField } from "../../revenue/product-field";
 import style from "./audiences.module.css";
 
 /** The broadcasts, templates and journeys whose emails a condition can ask about. */
@@ -41,7 +44,7 @@ function useEmails(workspace: string): ConditionVocabulary["emails"] {
   ];
 }
 
-function useVocabulary(workspace: string): ConditionVocabulary {
+function useFieldsAndSignals(workspace: string) {
   const catalogue = useCatalogue(workspace).data;
   const signals = useSignalChoices(workspace);
   return useMemo(() => {
@@ -52,8 +55,6 @@ function useVocabulary(workspace: string): ConditionVocabulary {
     }));
     const all = [...attributes, ...types.flatMap(({ fields }) => fields)];
     return {
-      measures: true,
-      purchases: hasPurchaseValues(),
       typeOf: fieldTypes(catalogue, { lenient: true }),
       fields: attributes.map(({ expression }) => expression),
       signals: onlyTypes(signals),
@@ -78,8 +79,12 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
   const isDeveloper = useDeveloperMode();
   const id = useId();
   const topics = useTopics(workspace);
-  const known = {
-    ...useVocabulary(workspace),
+  const known: ConditionVocabulary = {
+    ...useFieldsAndSignals(workspace),
+    isAudience: true,
+    isUpgraded: hasPurchaseValues(),
+    words: useVocabulary(workspace),
+    ProductInput: ProductField,
     emails: useEmails(workspace),
     LinkSelect: FilteredLinkSelect,
     tags: useTagSuggestions(workspace),
@@ -117,13 +122,15 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
       <Panel
         title="Members are customers who match"
         beside={
-          <Button small look="quiet" onClick={() => setAsExpression(!asExpression)}>
-            {asExpression ? "Edit as rows" : "Edit as expression"}
-          </Button>
+          isDeveloper && (
+            <Button small look="quiet" onClick={() => setAsExpression(!asExpression)}>
+              {asExpression ? "Edit as rows" : "Edit as expression"}
+            </Button>
+          )
         }
       >
         <div className={style.stack}>
-          {asExpression ? (
+          {asExpression && isDeveloper ? (
             <div className={style.line}>
               <CommittingInput
                 code
@@ -141,22 +148,6 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
               change={(when) => put("when", when)}
             />
           )}
-          <p className={style.hint}>A customer without a value matches only “is not set” and rows that include them.</p>
-          <div className={style.pair}>
-            <SelectField
-              label="New customers"
-              hint={
-                includesNew
-                  ? "Someone who signed up today matches “did not happen in the last 14 days”."
-                  : "“Did not happen in the last 14 days” matches only customers who have been known for that long."
-              }
-              value={includesNew ? "include" : ""}
-              onChange={({ target }) => put("new_customers", target.value || undefined)}
-            >
-              <option value="">Wait for the whole period</option>
-              <option value="include">Include them immediately</option>
-            </SelectField>
-          </div>
         </div>
       </Panel>
       <MoreOptions needed={false}>
@@ -179,6 +170,19 @@ export function AudienceForm({ workspace, values, takenIds, edit }: AudienceForm
                 A customer who joins and leaves again within this time doesn’t start a journey. The default is 1 minute.
               </p>
             </div>
+            <SelectField
+              label="New customers"
+              hint={
+                includesNew
+                  ? "Someone who signed up today matches “did not happen in the last 14 days”."
+                  : "“Did not happen in the last 14 days” matches only customers who have been known for that long."
+              }
+              value={includesNew ? "include" : ""}
+              onChange={({ target }) => put("new_customers", target.value || undefined)}
+            >
+              <option value="">Wait for the whole period</option>
+              <option value="include">Include them immediately</option>
+            </SelectField>
             <TimeZoneField
               hint="Dates and times in the conditions are in this time zone."
               value={value("time_zone") || "UTC"}

@@ -23,7 +23,6 @@ import { describeConsent, describeMissingConsent } from "../../api/messaging/sup
 import type { Cell } from "../../components/csv";
 import { OperationError } from "../../format/api-error";
 import { formatMoney } from "../../format/money";
-import { formatMoney } from "../../format/money";
 import { toDate } from "../../format/times";
 import style from "./audiences.module.css";
 import { WHY_INPUT_NAME } from "./why";
@@ -85,13 +84,6 @@ function MemberExport({ workspace, name }: { workspace: string; name: string }) 
   );
 }
 
-const spentColumn: Column<AudienceCustomer> = {
-  key: "spent",
-  title: "Spent",
-  numeric: true,
-  render: ({ spent, currency }) => spent !== undefined && formatMoney({ amount: spent, currency }),
-};
-
 interface MembersPanelProps {
   workspace: string;
   audience: Audience;
@@ -111,7 +103,6 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
   const columns: Column<AudienceCustomer>[] = [
     { key: "customer", title: "Customer", main: true, render: (row) => <CustomerLink member={row} /> },
     { key: "name", title: "Name", render: (row) => row.name },
-    ...(read.data?.items.some(({ spent }) => spent !== undefined) ? [spentColumn] : []),
     {
       key: "spent",
       title: "Spent",

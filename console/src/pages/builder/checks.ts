@@ -21,7 +21,7 @@ export interface ValidationFinding {
 const MISSING_ENDPOINT_MESSAGE = { to: "Choose an endpoint." };
 const requiredFieldsByAction: Record<string, Record<string, string>> = {
   email: { to: "Enter a recipient." },
-  task: { to: "Enter a queue." },
+  task: { to: "Choose who gets the task." },
   call: { to: "Enter the name that the worker subscribes to." },
   signal: { type: "Enter a signal." },
   webhook: MISSING_ENDPOINT_MESSAGE,

@@ -7,6 +7,7 @@ import { type Draft, Journeys, call, callWrite } from "../../api";
 import { createUnderFreeId, fetchJourneyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { type EmailEdits, NO_EMAIL_EDITS, editsFromResponse, editsToRequest, isSameEdits } from "./email-edits";
+import { hasPurchaseValues } from "../../api/access/session";
 import { blankJourney } from "./gestures";
 
 /** A journey, its tests, and the unpublished edits to its emails. */
@@ -99,7 +100,7 @@ export async function openDraft(
   // If the server is down, the ID is checked again when the draft is saved.
   if (name === undefined) {
     const [taken, zone] = await Promise.all([fetchJourneyIds(workspace).catch(() => []), zoneForNewJourney(workspace)]);
-    return uneditedDraft(withoutEdits({ text: blankJourney(taken, zone) }), 0);
+    return uneditedDraft(withoutEdits({ text: blankJourney(taken, zone, hasPurchaseValues()) }), 0);
   }
 
   const get = (version?: number) => call(Journeys.method.get, { workspace, journey: name, version }, signal);

@@ -56,8 +56,8 @@ const parseStageIds = (text: string) => parseStages(text).map(({ name }) => name
 export const BLANK_TITLE = "New journey";
 
 /** A blank journey. It contains no sample values, so nothing can be published by accident. */
-export const blankJourney = (taken: readonly string[], zone?: string) =>
-  `journey: ${firstUnusedId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\n${zone ? `zone: ${zone}\n` : ""}entry:\n  - on: []\nstages: []\n`;
+export const blankJourney = (taken: readonly string[], zone?: string, restarts = false) =>
+  `journey: ${firstUnusedId("new_journey", taken)}\ntitle: ${BLANK_TITLE}\n${zone ? `zone: ${zone}\n` : ""}${restarts ? "reentry: { mode: after_exit, restart: true }\n" : ""}entry:\n  - on: []\nstages: []\n`;
 
 /** Adds a stage after the given one, or else before the first end stage. With an outcome, adds an end stage last. */
 export function newStage(text: string, after?: string, outcome?: string): EditResult {

@@ -2,17 +2,18 @@
 import { Link, useRoute } from "../../routing";
 import { nudgeOrigin } from "../../routing/nudge-origin";
 import { type Journey, humaniseId } from "../../document";
-import { Button, IconButton, Tag } from "../../components";
+import { Button, IconButton, Tag, useDeveloperMode } from "../../components";
+import { EnrolMembersButton } from "../../enrolment/current-members";
 import { pluralise } from "../../format/numbers";
-import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { InlineCode } from "../../components/inline-code";
 import { type BlockTarget, addEmail } from "./blocks";
-import { ExistingMembersLinks } from "./ready/members-link";
+import type { Publication } from "./use-publication";
 import type { LocatedProblem, ProblemsState } from "./use-problems";
 
-export function PublishedNotice({ response, close }: { response: PublishResponse; close: () => void }) {
+export function PublishedNotice({ publication, close }: { publication: Publication; close: () => void }) {
+  const { response, audienceToEnrol } = publication;
   const { journey, version, live, lagging, unchanged, rollout } = response;
   const map = nudgeOrigin(useRoute().workspace, journey);
   return (
@@ -30,7 +31,7 @@ export function PublishedNotice({ response, close }: { response: PublishResponse
         </span>
       ))}
       <Link to={{ page: "journey", name: journey }}>View journey</Link>
-      {version === 1 && !map && <ExistingMembersLinks journey={journey} />}
+      {audienceToEnrol !== undefined && <EnrolMembersButton startsOpen journey={journey} audience={audienceToEnrol} />}
       {map && <Link to={map}>Add those who have already stopped</Link>}
       <IconButton small icon="close" label="Dismiss" onClick={close} />
     </div>
@@ -69,8 +70,10 @@ export function TemplateOffer({ template, target, act, close }: TemplateOfferPro
 export function describeProblemLocation(
   { path, mark, inCode, line }: LocatedProblem,
   journey: Journey | undefined,
+  isDeveloper: boolean,
 ): string {
-  if (inCode) return `Line ${line}`;
+  if (inCode && isDeveloper) return `Line ${line}`;
+  if (inCode && !mark) return "This journey";
   if (!mark) return path[0] === "stages" ? "Canvas" : "Journey settings";
   const title = journey?.stages.find(({ name }) => name === mark.stage)?.title ?? mark.stage;
   return mark.way === undefined ? title : `${title}, transition ${mark.way}`;
@@ -83,6 +86,7 @@ interface ProblemListProps {
 }
 
 export function ProblemList({ problems: { list, failed }, journey, show }: ProblemListProps) {
+  const isDeveloper = useDeveloperMode();
   return (
     <section className={style.problems} aria-label="Problems">
       {failed !== undefined && (
@@ -94,7 +98,7 @@ export function ProblemList({ problems: { list, failed }, journey, show }: Probl
           <li key={problem.key}>
             <button type="button" onClick={() => show(problem)}>
               <Tag tone={problem.warning ? "warn" : "bad"} icon="warning">
-                {describeProblemLocation(problem, journey)}
+                {describeProblemLocation(problem, journey, isDeveloper)}
               </Tag>
               <span>
                 <InlineCode>{problem.message}</InlineCode>

@@ -27,10 +27,10 @@ test("a warning about tracking is shown at the step that needs it", () => {
   ]);
 });
 
-test("only an entry trigger that asks about its own signal is pointed to How often", () => {
+test("only an entry trigger that asks about its own signal is pointed to the right condition", () => {
   const message =
     "`happened(shop.order)` includes the signal that triggers this rule, so it cannot tell whether there was an earlier one";
-  expect(rewordProblem(message, ["entry", 0], journey)?.help).toContain("“Once per customer, ever”");
+  expect(rewordProblem(message, ["entry", 0], journey)?.help).toContain("“This is their first order”");
   expect(rewordProblem(message, ["stages", 0, "transitions", 1], journey)).toBeUndefined();
   expect(rewordProblem("something else", ["entry", 0], journey)).toBeUndefined();
 });

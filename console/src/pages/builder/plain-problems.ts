@@ -16,7 +16,7 @@ export function rewordProblem(message: string, path: Path, journey: Journey): Pr
   if (path[0] === "entry" && OWN_TRIGGER_PATTERN.test(message)) {
     return {
       message: "The signal that starts the journey has always happened by then, so this cannot find the first time.",
-      help: "Remove the condition, and set How often to “Once per customer, ever”. Existing customers then enter at their next such signal.",
+      help: "Choose “did not happen before” in the condition, or “This is their first order”.",
     };
   }
 

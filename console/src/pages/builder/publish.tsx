@@ -1,10 +1,12 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
-import { navigate } from "../../routing";
+import { navigate, useCan } from "../../routing";
 import { type Journey, diffLines, parsePlainValue, valueAt } from "../../document";
 import { canConvert } from "../../document/success";
 import {
+  Checkbox,
   ConfirmDialog,
+  DeveloperOnly,
   Icon,
   Notice,
   MutedText,
@@ -13,6 +15,7 @@ import {
   ErrorBox,
   LoadingSkeleton,
   useActorFields,
+  useDeveloperMode,
 } from "../../components";
 import { MigrationOffer } from "../../components/migration";
 import { ShareField, parseShare } from "../../components/share-field";
@@ -33,6 +36,8 @@ import {
 import { loadDraft } from "../../email/draft";
 import { EmailChanges } from "../../email/email-changes";
 import { JourneyEmails } from "../../email/journey-emails";
+import { listJoinedAudiences, useJoinedAudiences } from "../../enrolment/joined-audiences";
+import { audienceTitle } from "../../api/audiences/audience-list";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useWording } from "../../api/signals/wording";
 import { type Wording, exitSentence, goalSentence, triggerSentence } from "../../document/wording/sentences";
@@ -47,6 +52,7 @@ import { Replay } from "./replay";
 import { listSentTemplates } from "./signal-data/use-signal-data";
 import { loadUnsavedEmails, saveEmails } from "./starters/unsaved-emails";
 import { type TestRun, TestRunTag } from "./tried";
+import type { Publication } from "./use-publication";
 import type { LocatedProblem } from "./use-problems";
 
 interface PublishDialogProps {
@@ -60,7 +66,7 @@ interface PublishDialogProps {
   warnings: readonly LocatedProblem[];
   tried: TestRun | undefined;
   close: () => void;
-  published: (response: PublishResponse) => Promise<void>;
+  published: (publication: Publication) => Promise<void>;
 }
 
 const signsByChangeKind: Record<ChangeKind, readonly [sign: string, words: string]> = {
@@ -101,7 +107,7 @@ function VersionDifferences({
       <ChangeSign kind={one.kind} /> <span>{words.change(one)}</span>
     </li>
   );
-  if (text.length === 0) return plan.emailChanges.length === 0 && <p>The code is unchanged.</p>;
+  if (text.length === 0) return plan.emailChanges.length === 0 && <p>Nothing has changed.</p>;
   return (
     <>
       {plan.changes.length + changed.length === 0 ? (
@@ -124,20 +130,22 @@ function VersionDifferences({
           ))}
         </ul>
       )}
-      <details>
-        <summary>Changes in the code</summary>
-        <pre className={style.lines}>
-          {text.map((one, index) =>
-            one ? (
-              <span key={`${one.sign}${one.number}`} data-sign={one.sign}>
-                {`${String(one.number).padStart(4)} ${one.sign} ${one.text}\n`}
-              </span>
-            ) : (
-              <span key={`gap ${text[index + 1]?.number ?? "end"}`}>{"     ⋯\n"}</span>
-            ),
-          )}
-        </pre>
-      </details>
+      <DeveloperOnly>
+        <details>
+          <summary>Changes in the code</summary>
+          <pre className={style.lines}>
+            {text.map((one, index) =>
+              one ? (
+                <span key={`${one.sign}${one.number}`} data-sign={one.sign}>
+                  {`${String(one.number).padStart(4)} ${one.sign} ${one.text}\n`}
+                </span>
+              ) : (
+                <span key={`gap ${text[index + 1]?.number ?? "end"}`}>{"     ⋯\n"}</span>
+              ),
+            )}
+          </pre>
+        </details>
+      </DeveloperOnly>
     </>
   );
 }
@@ -295,6 +303,13 @@ export default function PublishDialog({
     },
     { every: false },
   );
+  const isDeveloper = useDeveloperMode();
+  const joinedBefore = listJoinedAudiences(parsePlainValue(live?.text ?? ""));
+  const joined = useJoinedAudiences(journey.definition).find(
+    ({ name }) => first || (live && !joinedBefore.includes(name)),
+  );
+  const mayEnrol = useCan("executions.act");
+  const [enrols, setEnrols] = useState(false);
   const publish = async () => {
     await saveEmails(workspace, unsavedEmails.data ?? {});
     const request = {
@@ -326,7 +341,7 @@ export default function PublishDialog({
     const done = `Version ${result.version} is published, but its migration may not have started.`;
     const reason = who.reason || `Version ${result.version} was published`;
     const batch = migration.isOn ? await migration.start(who.actor(), reason, done) : undefined;
-    await published(result);
+    await published({ response: result, audienceToEnrol: enrols ? joined?.name : undefined });
     void refreshAll();
     if (batch !== undefined) navigate({ page: "batches", workspace, number: batch });
   };
@@ -352,7 +367,23 @@ export default function PublishDialog({
       {!plan && (planned.error ? <ErrorBox error={planned.error} again={planned.again} /> : <LoadingSkeleton />)}
       <UnsavedEmailNotices workspace={workspace} journey={journey} />
       {plan?.valid && first && <JourneyOutline journey={journey} wording={wording} />}
-      {plan?.valid && first && valueAt(parsePlainValue(text), ["reentry"]) === undefined && (
+      {plan?.valid && joined && (
+        <Notice tone="warn">
+          <p>
+            {pluralise(joined.members, "customer is", "customers are")} already in {audienceTitle(joined)}. Only those
+            who join after you publish enter the journey.
+          </p>
+          {mayEnrol && (
+            <Checkbox
+              label="Include the current members"
+              hint="After publishing, you see who would get which message, and confirm."
+              checked={enrols}
+              onChange={({ target }) => setEnrols(target.checked)}
+            />
+          )}
+        </Notice>
+      )}
+      {plan?.valid && first && (valueAt(journey.definition, ["reentry", "mode"]) ?? "after_exit") === "after_exit" && (
         <p>Customers who have finished can enter again. To allow it only once, change How often in Journey settings.</p>
       )}
       {plan?.valid && first && !journey.goal && !journey.goalSignals && !canConvert(journey) && (
@@ -441,7 +472,7 @@ export default function PublishDialog({
           <ul className={style.warnings}>
             {warnings.map((w) => (
               <li key={w.key}>
-                <Icon name="warning" size={14} /> {describeProblemLocation(w, journey)}:{" "}
+                <Icon name="warning" size={14} /> {describeProblemLocation(w, journey, isDeveloper)}:{" "}
                 <InlineCode>{words.warning(w.help ? `${w.message}; ${w.help}` : w.message)}</InlineCode>
               </li>
             ))}

@@ -1,5 +1,5 @@
 // The bar above the builder: title and save status, the choice of view, and the main actions.
-import { type ReactNode, useEffect } from "react";
+import { type ReactNode, useEffect, useState } from "react";
 import { type CanvasView, Link, useRoute } from "../../routing";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, ChoiceGroup, Icon, IconButton, Tag, buttonClass, useDeveloperMode } from "../../components";
@@ -25,6 +25,8 @@ interface ToolbarProps {
   liveVersion: number | undefined;
   /** The text cannot be read, so the canvas cannot edit it. */
   needsCode: boolean;
+  /** The journey cannot be drawn as steps. */
+  needsStages: boolean;
   view: BuilderView;
   showView: (view: BuilderView) => void;
   /** These three are undefined while they are unavailable. */
@@ -69,7 +71,12 @@ function ProblemCount({ problems: { list, errors, pending, failed } }: { problem
 export function Toolbar(props: ToolbarProps) {
   const { title, name, version, liveVersion, undo, redo, publish } = props;
   const sandbox = useWorkspace(useRoute().workspace, 30_000).data?.workspace?.sandbox;
-  const offersCode = useDeveloperMode() || props.needsCode || props.view === "code";
+  const isDeveloper = useDeveloperMode();
+  // Whoever has been shown another view keeps the way back to it.
+  const [seen, setSeen] = useState<readonly BuilderView[]>([]);
+  if (!seen.includes(props.view)) setSeen([...seen, props.view]);
+  const needed = { steps: true, stages: props.needsStages, code: props.needsCode };
+  const views = viewLabels.filter(([view]) => isDeveloper || needed[view] || seen.includes(view));
   useEffect(() => {
     document.title = `Edit ${title} · Sojourn`;
   }, [title]);
@@ -95,12 +102,7 @@ export function Toolbar(props: ToolbarProps) {
         </div>
         {props.children}
       </div>
-      <ChoiceGroup
-        label="View"
-        value={props.view}
-        options={viewLabels.filter(([view]) => view !== "code" || offersCode)}
-        choose={props.showView}
-      />
+      {views.length > 1 && <ChoiceGroup label="View" value={props.view} options={views} choose={props.showView} />}
       <div className={style.tools}>
         <IconButton icon="undo" label="Undo (Ctrl Z)" disabled={!undo} onClick={undo} />
         <IconButton icon="redo" label="Redo (Ctrl Shift Z)" disabled={!redo} onClick={redo} />

@@ -4,21 +4,28 @@ import { navigate } from "../../routing";
 import type { PublishResponse } from "../../api";
 import type { BuilderRoute } from "./use-selection";
 
+export interface Publication {
+  response: PublishResponse;
+  /** The audience whose current members the author chose to include. */
+  audienceToEnrol?: string;
+}
+
 /** A first publication moves the builder to the journey's own URL. This carries the result there. */
-const pendingPublication: { response?: PublishResponse } = {};
+const pending: { publication?: Publication } = {};
 
 export function usePublication({ name, view }: BuilderRoute) {
-  const [response, setResponse] = useState(() =>
-    pendingPublication.response?.journey === name ? pendingPublication.response : undefined,
+  const [latest, setLatest] = useState(() =>
+    pending.publication?.response.journey === name ? pending.publication : undefined,
   );
   useEffect(() => {
-    pendingPublication.response = undefined;
+    pending.publication = undefined;
   }, []);
-  const show = (next: PublishResponse) => {
-    setResponse(next);
-    if (name === next.journey) return;
-    pendingPublication.response = next;
-    navigate({ page: "builder", name: next.journey, view }, true);
+  const show = (next: Publication) => {
+    const { journey } = next.response;
+    setLatest(next);
+    if (name === journey) return;
+    pending.publication = next;
+    navigate({ page: "builder", name: journey, view }, true);
   };
-  return { response, show, dismiss: () => setResponse(undefined) };
+  return { latest, show, dismiss: () => setLatest(undefined) };
 }

@@ -144,6 +144,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         version={base.version}
         liveVersion={liveVersion}
         needsCode={source.unreadable !== undefined}
+        needsStages={steps.reason !== undefined}
         view={view}
         showView={showView}
         undo={source.canUndo || emails.canUndo ? emails.undo : undefined}
@@ -169,7 +170,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         />
       </Toolbar>
       <Suspense>
-        {publication.response && <PublishedNotice response={publication.response} close={publication.dismiss} />}
+        {publication.latest && <PublishedNotice publication={publication.latest} close={publication.dismiss} />}
         {place.template !== undefined && target && (
           <TemplateOffer
             template={place.template}
@@ -275,10 +276,10 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
             tried={tried}
             warnings={problems.list.filter((problem) => problem.warning)}
             close={() => setDialog(undefined)}
-            published={async (response) => {
+            published={async (result) => {
               emails.clear();
-              await autosave.published(response.version, { ...work, emails: NO_EMAIL_EDITS });
-              publication.show(response);
+              await autosave.published(result.response.version, { ...work, emails: NO_EMAIL_EDITS });
+              publication.show(result);
             }}
           />
         </Suspense>

@@ -1,6 +1,6 @@
-// The faults of a journey that was created from an earlier version of a ready journey, and their correction.
+// The faults in a live journey's own rules, or in the ready journey that it was copied from, and their correction.
 import { useRef } from "react";
-import { type JourneyInfo, Journeys, callWrite, refreshAll } from "../../api";
+import { type JourneyInfo, Journeys, call, callWrite, refreshAll } from "../../api";
 import { useCanMigrate } from "../../api/journeys/migrations";
 import { startBatch } from "../../api/executions/batches";
 import type { ReadyCorrection } from "../../api/journeys/ready";
@@ -9,7 +9,7 @@ import { newIdempotencyId } from "../../format/ids";
 import { currentUserName } from "../../format/me";
 import style from "./correction.module.css";
 
-const REASON = "Corrected version of the ready journey";
+const REASON = "Corrected version";
 
 interface Props {
   workspace: string;
@@ -18,13 +18,15 @@ interface Props {
 }
 
 function CorrectionOffer({ workspace, journey, correction }: Props) {
-  const { text, tests, version, faults } = correction;
+  const { text, version, faults } = correction;
   const migrates = useCanMigrate();
   // A second attempt continues where the first one failed.
   const attempt = useRef({ id: newIdempotencyId(), published: 0 });
 
   const correct = useWrite(async () => {
     const actor = currentUserName();
+    const live = { workspace, journey: journey.name, version };
+    const tests = correction.tests || (await call(Journeys.method.get, live)).tests;
     const request = { workspace, text, tests, actor, note: REASON, expectedLive: version };
     attempt.current.published ||= (await callWrite(Journeys.method.publish, request)).version;
 
@@ -56,17 +58,19 @@ function CorrectionOffer({ workspace, journey, correction }: Props) {
   );
 }
 
-const CorrectionSteps = ({ faults }: Pick<ReadyCorrection, "faults">) => (
+const CorrectionSteps = ({ faults, own }: Pick<ReadyCorrection, "faults" | "own">) => (
   <Notice tone="warn">
-    The ready journey has been corrected since this copy was created. This copy has been edited, so make these changes
-    in its code, publish it, and migrate the customers in progress.
+    {own
+      ? "This journey may not do what you meant. Make these changes,"
+      : "The ready journey has been corrected since this copy was created. This copy has been edited, so make these changes in its code,"}{" "}
+    publish it, and migrate the customers in progress.
     <ul className={style.faults}>
       {faults.map(({ problem, remedy, example }) => (
         <li key={problem}>
           <details>
             <summary>{problem}</summary>
             <p>{remedy}</p>
-            <pre>{example}</pre>
+            {example !== "" && <pre>{example}</pre>}
           </details>
         </li>
       ))}
@@ -75,6 +79,6 @@ const CorrectionSteps = ({ faults }: Pick<ReadyCorrection, "faults">) => (
 );
 
 export default function CorrectionNotice({ workspace, journey, correction }: Props) {
-  if (correction.edited) return <CorrectionSteps faults={correction.faults} />;
+  if (correction.edited) return <CorrectionSteps faults={correction.faults} own={correction.own} />;
   return <CorrectionOffer workspace={workspace} journey={journey} correction={correction} />;
 }

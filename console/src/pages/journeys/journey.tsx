@@ -37,6 +37,7 @@ import { type JourneyRoute, Toolbar } from "./toolbar";
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspaceDialog = lazy(() => import("./copy-to-workspace"));
 const CorrectionNotice = lazy(() => import("./correction"));
+const CurrentMembersNotices = lazy(() => import("../../enrolment/current-members"));
 const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
 const NudgePanels = lazy(() => import("./nudge"));
@@ -152,6 +153,9 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       <Suspense>
         {info?.state === JourneyState.HELD && <PauseNotice journey={info} />}
         {info?.rollout && <RolloutNotice workspace={workspace} journey={info} rollout={info.rollout} />}
+        {info?.state === JourneyState.ACTIVE && !isOld && written && values.includes('"joins"') && (
+          <CurrentMembersNotices journey={name} definition={written.definition} />
+        )}
         {info && correction && !isOld && (
           <CorrectionNotice key={name} workspace={workspace} journey={info} correction={correction} />
         )}
@@ -197,7 +201,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
       {seesReports && shown.error && !shown.data && !report.error && (
         <ErrorBox error={{ ...shown.error, title: "The revenue could not be loaded" }} again={shown.again} />
       )}
-      {read.data && <Toolbar place={place} show={show} as={as} info={info} />}
+      {read.data && <Toolbar place={place} show={show} as={as} info={info} hasSteps={reading?.flow !== undefined} />}
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{

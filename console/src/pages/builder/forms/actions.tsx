@@ -50,6 +50,7 @@ import { CommittingInput, Select } from "./input";
 import { SectionItem, ListSection } from "./list";
 import { SignalRecipientFields } from "./members";
 import { CancelOnLeavingField } from "./moved-on";
+import { AssigneeField } from "./on-demand";
 import { OperationFields, operationTitle, useOperations } from "./operation";
 import { KeyValueFields } from "./pairs";
 import { SmsFields, newSms, sendsSms } from "./sms";
@@ -309,12 +310,6 @@ function WebhookFields({ path }: ActionBodyProps) {
   );
 }
 
-function QueueField({ path }: ActionBodyProps) {
-  const [owner] = useValue(["owner"]);
-  const placeholder = owner === undefined ? "The team that does the task" : "None: assign it to the owner";
-  return <TextValueField path={[...path, "to"]} label="Queue" placeholder={placeholder} />;
-}
-
 function TagsField({ path }: ActionBodyProps) {
   const { tags } = useForm().known;
   const [value] = useValue(path);
@@ -381,7 +376,8 @@ const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode
   task: ({ path }) => (
     <>
       <PersonalisedText path={[...path, "title"]} label="Title" spellCheck />
-      <QueueField path={path} />
+      <AssigneeField path={path} />
+      <PersonalisedText path={[...path, "description"]} label="Description" rows={2} spellCheck />
       <DurationField path={[...path, "due"]} label="Due in" />
       <ChipsField
         path={[...path, "outcomes"]}
@@ -394,7 +390,7 @@ const formsByActionKind: Record<ActionKind, (body: ActionBodyProps) => ReactNode
         path={path}
         label="Details"
         noun="detail"
-        except={["title", "to", "due", "outcomes", "cancel_on_leave", "await"]}
+        except={["title", "description", "to", "due", "outcomes", "cancel_on_leave", "await"]}
       />
       <ResultFields path={path} kind="task" />
     </>

@@ -1,29 +1,15 @@
-// The builder's condition rows, and its fields for audiences and date entries. `on-demand.ts` loads them.
+// The builder's fields for audiences and date entries. `on-demand.ts` loads them, together with the condition rows.
 import { type ReactNode, useState } from "react";
 import { Link, useRoute } from "../../../routing";
 import { Customers, useRead } from "../../../api";
-import { hasPurchaseValues } from "../../../api/access/session";
 import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
-import { useCatalogue } from "../../../api/signals/catalogue";
-import { fieldTypes } from "../../../api/signals/field-types";
-import { onlyTypes } from "../../../api/signals/signal-choices";
 import { Button } from "../../../components";
 import { Combobox } from "../../../components/combobox";
 import { fieldChoices, groupFields } from "../../../components/field-picker";
-import { ConditionRows, type ConditionRowsProps } from "../../../components/conditions/rows";
-import { type Path, type Value, humaniseId, textOf, toStringList, valueAt } from "../../../document";
-import { allActionPaths } from "../../../document/actions";
+import { type Path, type Value, textOf, toStringList } from "../../../document";
 import { suggestDailyLimit } from "../../../document/ceilings";
-import { emailFilter } from "../../../document/condition";
-import { requiredLink, withRequiredLink } from "../../../document/email-links";
-import { LinkSelect } from "../../../email/link-select";
-import type { FieldType } from "../../../document/field-types";
-import type { BusinessEvent } from "../../../document/wording/vocabulary";
 import { formatNumber } from "../../../format/numbers";
 import { setOrRemove, combineEdits } from "../edits";
-import { listTestableTemplates, withActivityRows, withoutActivityRows } from "../signal-data/email-activity";
-import { filterFieldGroups } from "../signal-data/offers";
-import { joinPath } from "../signal-data/received";
 import { useForm, useValue } from "./context";
 import {
   ChipsField,
@@ -38,86 +24,9 @@ import {
 import style from "./forms.module.css";
 import { Select, controlClass } from "./input";
 import { OffsetField } from "./offset";
-import { useFormSignalChoices } from "./signal-fields";
-import { enclosingSignalTypes, useAvailableFields, useSignalFields } from "./use-fields";
 
-const variableTypes: Partial<Record<string, FieldType>> = {
-  text: "text",
-  number: "number",
-  bool: "boolean",
-  time: "date",
-};
-
-/** Narrows a signal filter to one link: of the journey's own emails if the filter names the journey, or else of any. */
-function ClickedLinkField({ source, change }: Pick<ConditionRowsProps, "source" | "change">) {
-  const { value } = useForm();
-  const journey = /signal\.data\.journey == ["']([^"']+)/.exec(source)?.[1];
-  const templates = allActionPaths(value).map((path) => textOf(valueAt(value, [...path, "email", "template"])));
-  return (
-    <div className={style.line}>
-      <LinkSelect
-        emails={journey === valueAt(value, ["journey"]) ? { templates } : { journey }}
-        value={requiredLink(source)}
-        choose={(filter) => change(withRequiredLink(source, filter))}
-      />
-    </div>
-  );
-}
-
-export function JourneyConditionRows({
-  path,
-  timeless,
-  events,
-  ...rows
-}: { path: Path; timeless?: boolean; events: readonly BusinessEvent[] } & Omit<ConditionRowsProps, "known">) {
-  const { known, value, signalData } = useForm();
-  const signals = onlyTypes(useFormSignalChoices());
-  const { workspace } = useRoute();
-  const audiences = useAudienceOptions(workspace);
-  const received = fieldTypes(useCatalogue(workspace).data);
-  const signalFields = [...filterFieldGroups(events, signalData), ...useSignalFields(path)];
-  const ofSignals = new Map(signalFields.flatMap((group) => group.fields.map((field) => [field.expression, field])));
-  const examples = [...ofSignals].map(([field, { example }]): [string, string[]] => [field, example ? [example] : []]);
-  // Other types can have a property of the same name, such as a refund's `id` beside an order's.
-  const ownExamples = enclosingSignalTypes(value, path)
-    .flatMap((type) => known.received.get(type) ?? [])
-    .map((field): [string, string[]] => [joinPath("signal.data", field.path), field.example ? [field.example] : []]);
-  const values = new Map([...known.values, ...ownExamples, ...examples]);
-  const typeOf = (field: string) =>
-    ofSignals.get(field)?.type ??
-    (field.startsWith("vars.")
-      ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
-      : received(field, enclosingSignalTypes(value, path)));
-  const fields = useAvailableFields(path);
-  const filtersClicks = rows.subject === "signal.data" && enclosingSignalTypes(value, path).join() === "email.clicked";
-  const recordsActivity = path[0] === "stages";
-  const emails = (recordsActivity ? listTestableTemplates(value) : []).map(
-    (template) => [emailFilter("template", template), `the email “${humaniseId(template)}”`] as const,
-  );
-  return (
-    <>
-      {filtersClicks && <ClickedLinkField source={rows.source} change={rows.change} />}
-      <ConditionRows
-        {...rows}
-        source={withActivityRows(rows.source, value)}
-        change={(source, join) => rows.change(withoutActivityRows(source), join)}
-        known={{
-          ...known,
-          fields,
-          signals,
-          signalFields,
-          values,
-          audiences,
-          typeOf,
-          timeless,
-          emails,
-          hasOwnEmails: true,
-          purchases: hasPurchaseValues(),
-        }}
-      />
-    </>
-  );
-}
+export { AssigneeField } from "./assignee";
+export { JourneyConditionRows } from "./condition-rows";
 
 interface AudienceFieldProps {
   /** The path of `joins` or `leaves`. */
@@ -245,8 +154,7 @@ export function AudienceEntry({ path }: { path: Path }) {
       <AudienceField path={path} choose={(name) => set(path, name, proposalFor([name]))} />
       {path.at(-1) === "joins" && (
         <p className={style.hint}>
-          Customers enter as they join. To include current members, publish the journey, then choose Start a journey on
-          the audience’s page.
+          Customers enter as they join. When you publish, you can include the current members.
         </p>
       )}
       <DailyLimitField entry={entry} proposed={proposed} />

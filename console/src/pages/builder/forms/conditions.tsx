@@ -1,13 +1,14 @@
-// Conditions as rows of field, operator and value. Any condition can also be edited as an expression.
+// Conditions as rows of field, operator and value. In developer mode, any condition can be edited as an expression.
 import { useState } from "react";
-import { textOf } from "../../../document";
+import { type Path, textOf, valueAt } from "../../../document";
 import { blankRow, printCondition } from "../../../document/condition-edit";
 import { printSelection } from "../../../document/wording/events";
 import { withMeantAliases, withoutMeantAliases } from "../../../document/wording/fields";
-import { Button } from "../../../components";
-import type { FieldScope } from "../../../components/conditions/rows";
+import { Button, useDeveloperMode } from "../../../components";
+import type { FieldScope } from "../../../components/conditions/vocabulary";
+import { setOrRemove } from "../edits";
 import { selectionFilteredAt } from "../selection";
-import { useForm, useValue } from "./context";
+import { type FormContextValue, useForm, useValue } from "./context";
 import { type FieldProps, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { CommittingInput } from "./input";
@@ -15,88 +16,97 @@ import { JourneyConditionRows } from "./on-demand";
 
 interface ConditionsFieldProps extends FieldProps {
   subject: FieldScope;
+  /** The path of the same rule's `where`, whose rows share the list. */
+  filterPath?: Path;
   /** The condition is the trigger, so removing the last row leaves a blank one. */
   required?: boolean;
   /** Overrides the default handler, which writes the condition to `path`. */
   commit?: (condition: string | undefined, join?: boolean) => void;
 }
 
-export function ConditionsField({ path, label, hint, subject, required, commit }: ConditionsFieldProps) {
-  const [value, setValue] = useValue(path);
+/** The rows leave out the condition that is part of a business event. The expression has it all. */
+function bindCondition(
+  { value, signalData, act }: FormContextValue,
+  { path, required, commit }: Pick<ConditionsFieldProps, "path" | "required" | "commit">,
+) {
+  const expression = textOf(valueAt(value, path));
+  const write = (text: string, join?: boolean) => {
+    const next = text || (required ? printCondition(blankRow) : undefined);
+    return commit ? commit(next, join) : act(setOrRemove(path, next), join);
+  };
+  const selection = selectionFilteredAt(value, path, signalData.meanings);
+  if (!selection) return { path, expression, write, source: expression, change: write };
+
+  const { filter, events } = selection;
+  const change = (rows: string, join?: boolean) =>
+    write(printSelection({ ...selection, filter: withoutMeantAliases(rows, events) }).where, join);
+  return { path, expression, write, source: withMeantAliases(filter, events), change };
+}
+
+export function ConditionsField({ label, hint, subject, filterPath, ...own }: ConditionsFieldProps) {
+  const form = useForm();
+  const isDeveloper = useDeveloperMode();
   const [asExpression, setAsExpression] = useState(false);
-  const problems = useProblemsAt(path, true);
-  const source = textOf(value);
-  const { value: root, signalData } = useForm();
-  const selection = selectionFilteredAt(root, path, signalData.meanings);
-  const events = selection?.events ?? [];
-  const write = (text: string, join?: boolean) =>
-    (commit ?? setValue)(text || (required ? printCondition(blankRow) : undefined), join);
-  // The rows leave out the condition that is part of a business event. The expression has it all.
-  const rows = selection ? withMeantAliases(selection.filter, events) : source;
-  const writeRows = (text: string, join?: boolean) =>
-    write(selection ? printSelection({ ...selection, filter: withoutMeantAliases(text, events) }).where : text, join);
+  const condition = bindCondition(form, own);
+  const filter = filterPath && bindCondition(form, { path: filterPath });
+  const ofFilter = useProblemsAt(filterPath ?? own.path, true);
+  const problems = [...new Set([...ofFilter, ...useProblemsAt(own.path, true)])];
   return (
     <div
       className={style.field}
       role="group"
       aria-label={label}
-      data-path={path.join(".")}
+      data-path={own.path.join(".")}
       data-blank={problems.some((p) => p.blank) || undefined}
     >
       <div className={style.label}>
         {label}
-        <Button small look="quiet" onClick={() => setAsExpression(!asExpression)}>
-          {asExpression ? "Edit as rows" : "Edit as expression"}
-        </Button>
+        {isDeveloper && (
+          <Button small look="quiet" onClick={() => setAsExpression(!asExpression)}>
+            {asExpression ? "Edit as rows" : "Edit as expression"}
+          </Button>
+        )}
       </div>
-      {hint && rows === "" && <p className={style.hint}>{hint}</p>}
-      {asExpression ? (
-        <div className={style.line}>
-          <CommittingInput code rows={3} aria-label="Expression" value={source} commit={write} />
-        </div>
+      {hint && condition.source === "" && <p className={style.hint}>{hint}</p>}
+      {asExpression && isDeveloper ? (
+        [...(filter ? [filter] : []), condition].map((one) => (
+          <div key={one.path.join()} className={style.line}>
+            <CommittingInput
+              code
+              rows={3}
+              aria-label={one === filter ? "Expression for the signal" : "Expression"}
+              placeholder={String(one.path.at(-1))}
+              value={one.expression}
+              commit={one.write}
+            />
+          </div>
+        ))
       ) : (
-        <JourneyConditionRows
-          path={path}
-          timeless={required}
-          subject={subject}
-          events={events}
-          source={rows}
-          change={writeRows}
-        />
+        <JourneyConditionRows condition={condition} filter={filter} subject={subject} timeless={own.required} />
       )}
       <ProblemMessages problems={problems} />
     </div>
   );
 }
 
-/** The `where` and `when` conditions of a transition, entry trigger or exit rule. */
-export function TriggerConditions({
-  path,
-  signal,
-  required,
-}: {
-  path: FieldProps["path"];
+interface TriggerConditionsProps {
+  path: Path;
+  /** The rule has a signal, which can be filtered. */
   signal: boolean;
   required?: boolean;
-}) {
-  const [where] = useValue([...path, "where"]);
+}
+
+/** The `where` and `when` of a transition, entry trigger or exit rule, as one list. */
+export function TriggerConditions({ path, signal, required }: TriggerConditionsProps) {
+  const filterPath = [...path, "where"];
+  const [where] = useValue(filterPath);
   return (
-    <>
-      {(signal || where !== undefined) && (
-        <ConditionsField
-          path={[...path, "where"]}
-          subject="signal.data"
-          label="Signal filter"
-          hint="Only count signals whose properties match."
-        />
-      )}
-      <ConditionsField
-        path={[...path, "when"]}
-        subject="customer"
-        label="Conditions"
-        hint="Only for customers who match."
-        required={required}
-      />
-    </>
+    <ConditionsField
+      path={[...path, "when"]}
+      filterPath={signal || where !== undefined ? filterPath : undefined}
+      subject="customer"
+      label={required ? "Conditions" : "Only if"}
+      required={required}
+    />
   );
 }

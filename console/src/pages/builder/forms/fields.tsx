@@ -5,7 +5,7 @@ import { ID_FORMAT_HINT, isId, slugify } from "../../../document/ids";
 import { usualOutcomes } from "../../../document/outcomes";
 import { humaniseId } from "../../../document/labels";
 import { validateSignalType } from "../../../document/signal-type";
-import { Checkbox } from "../../../components";
+import { Checkbox, useDeveloperMode } from "../../../components";
 import { Combobox } from "../../../components/combobox";
 import { FieldPicker, type TextControl, fieldChoices, groupFields } from "../../../components/field-picker";
 import { useForm, useValue } from "./context";
@@ -20,7 +20,8 @@ import {
   controlClass,
   useRefusalNotice,
 } from "./input";
-import { useAvailableFields, useSignalFields } from "./use-fields";
+import { type NamedSubject, nameSubjectFields } from "./step/subject-fields";
+import { customerLinkGroup, isForColleagues, useAvailableFields, useSignalFields } from "./use-fields";
 
 export { type ControlAttributes, Field, type FieldProps, ProblemMessages, useProblemsAt } from "./field";
 export { SignalField, SignalsField } from "./signal-fields";
@@ -47,23 +48,42 @@ export function TextValueField({ path, label, hint, keep, beside, ...input }: Te
   );
 }
 
+/** Only a developer sees a field as Liquid. Others see its name, and it keeps that name while the form is open. */
+function useFieldNames(isWritten: boolean) {
+  const [sources] = useState(() => new Map<string, string>());
+  const isDeveloper = useDeveloperMode();
+  return (text: string): NamedSubject =>
+    isDeveloper || isWritten ? { shown: text, restore: String } : nameSubjectFields(text, sources);
+}
+
 /** A text that can contain {{ … }}, with a menu of the fields to insert. */
 export function PersonalisedText({ unformatted, ...props }: TextProps & { unformatted?: boolean }) {
   const id = useId();
-  const [customer, ...others] = groupFields(useAvailableFields(props.path), useForm().known.values);
+  const { value: root, known } = useForm();
+  const [customer, ...others] = groupFields(useAvailableFields(props.path), known.values);
   const ofSignals = useSignalFields(props.path).map(({ name, fields: own }) => ({
     name,
     fields: own
       .filter(({ items }) => !items)
       .map((field) => (unformatted ? Object.assign({}, field, { format: "" }) : field)),
   }));
-  const groups = [...(customer ? [customer] : []), ...ofSignals, ...others];
+  const links = isForColleagues(root, props.path) ? [customerLinkGroup] : [];
+  const groups = [...links, ...(customer ? [customer] : []), ...ofSignals, ...others];
   const target = () => document.querySelector<TextControl>(`[name="${id}"]`);
+
+  const [value, setValue] = useValue(props.path);
+  const nameFields = useFieldNames(unformatted === true);
+  const text = props.value ?? textOf(value);
+  const { shown, restore } = nameFields(text);
+  const write = props.commit ?? ((next, join) => setValue(next === "" && !props.keep ? undefined : next, join));
+  const show = (placeholder: string) => nameFields(text + placeholder).shown.slice(shown.length);
   return (
     <TextValueField
       {...props}
       name={id}
-      beside={<FieldPicker className={style.picker} groups={groups} target={target} />}
+      value={shown}
+      commit={(typed, join) => write(restore(typed), join)}
+      beside={<FieldPicker className={style.picker} groups={groups} target={target} show={show} />}
     />
   );
 }
@@ -303,10 +323,18 @@ export const ZoneField = ({
   <TextValueField {...props} whole suggestions={[...fields, ...timeZones]} />
 );
 
+interface AdvancedFieldsProps {
+  path: Path;
+  keys: readonly string[];
+  /** A value is no reason to expand the fields. */
+  startsFolded?: boolean;
+  children: ReactNode;
+}
+
 /** Rarely needed fields. They are expanded while one of the keys has a problem, or had a value when the form opened. */
-export function AdvancedFields({ path, keys, children }: { path: Path; keys: readonly string[]; children: ReactNode }) {
+export function AdvancedFields({ path, keys, startsFolded, children }: AdvancedFieldsProps) {
   const { value, problems } = useForm();
-  const [open, setOpen] = useState(keys.some((key) => valueAt(value, [...path, key]) !== undefined));
+  const [open, setOpen] = useState(!startsFolded && keys.some((key) => valueAt(value, [...path, key]) !== undefined));
   const hasProblems = keys.some((key) => problems.some((problem) => isWithinPath(problem.path, [...path, key])));
   return (
     <details className={style.more} open={open || hasProblems} onToggle={(event) => setOpen(event.currentTarget.open)}>

@@ -1,7 +1,8 @@
 import { QueryClientProvider } from "@tanstack/react-query";
 import { renderToStaticMarkup } from "react-dom/server";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { queryClient } from "../../../api";
+import { setDeveloperMode } from "../../../components/developer-mode";
 import { type Path, type Value, isMap, itemPaths, parseJourney, valueAt, isWithinPath } from "../../../document";
 import { actionKinds } from "../../../document/actions";
 import definition from "../../../document/journey.schema.json";
@@ -15,6 +16,7 @@ import { SidePanel } from "./panel";
 const sample = `
 journey: sample
 goal: { stage: done }
+reentry: { restart: true }
 entry: [{ on: a }, { joins: a }, { leaves: a }, { date: customer.x }]
 exit: [{ on: b }, { joins: a }, { leaves: a }]
 variables: { total: {} }
@@ -42,6 +44,7 @@ stages:
 const signalGoalSample = `
 journey: sample
 instance_key: signal.data.id
+reentry: { wait: 1d }
 goal: { on: a, amount: signal.data.total }
 stages: [{ stage: done, end: neutral }]
 `;
@@ -120,6 +123,8 @@ function objectsIn(schema: Schema, name: string): [string, Schema][] {
 }
 
 test("every key of the journey schema has a form field", { timeout: 60_000 }, async () => {
+  setDeveloperMode(true);
+  onTestFinished(() => setDeveloperMode(false));
   await loadForms();
   // Rendering them once loads the fields that are imported on demand.
   renderedPaths("journey: a\nstages: [{ stage: b, transitions: [{ to: b, at: x }, { to: b, after: { days: 1 } }] }]");

@@ -5,11 +5,10 @@ import { useDeveloperMode } from "../../../components";
 import { describeEnd } from "../../../components/drawing/words";
 import { appendAndOpenItem, setOrRemove } from "../edits";
 import { setJourneyTitle } from "../gestures";
-import { readRecordKey } from "../signal-data/record-key";
 import { ID_TAKEN_MESSAGE } from "../use-problems";
 import { readOwnVariables, readVariables } from "../variable-signals";
 import { RequireConsentField } from "./consent";
-import { useForm, useValue } from "./context";
+import { useForm } from "./context";
 import {
   CheckboxField,
   ChipsField,
@@ -17,21 +16,19 @@ import {
   DateField,
   ExpressionField,
   Field,
-  ProblemMessages,
   AdvancedFields,
   OutcomeField,
   DropdownField,
   TextValueField,
   ZoneField,
   checkId,
-  useProblemsAt,
   useStageOptions,
 } from "./fields";
 import style from "./forms.module.css";
 import { GoalFields } from "./goal";
 import { CommittingInput } from "./input";
 import { AddButton, SectionItem, ListSection } from "./list";
-import { OncePerField } from "./once-per";
+import { OncePerField, RecordReentryField } from "./once-per";
 import { OwnerFields } from "./owner";
 import { RuleTriggerFields, ruleKindOf } from "./rule-trigger";
 import { DeadlinesSection } from "./timers";
@@ -169,37 +166,12 @@ function VariablesSection() {
   );
 }
 
-function ReentryAndTiming() {
-  const { act } = useForm();
-  const [mode = "after_exit"] = useValue(["reentry", "mode"]);
-  return (
-    <div className={style.fields}>
-      <div className={style.plain} data-path="reentry">
-        <ProblemMessages problems={useProblemsAt(["reentry"], false)} />
-        <DropdownField
-          path={["reentry", "mode"]}
-          label="Re-entry"
-          fallback="after_exit"
-          options={[
-            ["after_exit", "Allowed after exiting"],
-            ["never", "Never"],
-            ["concurrent", "Allowed at any time"],
-          ]}
-          choose={(next) => act(setOrRemove(["reentry"], { mode: next }))}
-        />
-        {mode === "after_exit" && <DurationField path={["reentry", "wait"]} label="Wait before re-entry" />}
-      </div>
-      <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
-    </div>
-  );
-}
+/** The keys under "More options". */
+const rareKeys =
+  "zone require_consent owner on_move deadline variables description language currency identify_by lookback".split(" ");
 
 export function JourneyForm() {
-  const { journey, value, act, takenIds } = useForm();
-  const handWrittenKeys = [
-    ...(readOwnVariables(value).length > 0 ? ["variables"] : []),
-    ...(readRecordKey(journey, value) ? [] : ["instance_key"]),
-  ];
+  const { journey, act, takenIds } = useForm();
   const isDeveloper = useDeveloperMode();
   const idField = (
     <TextValueField
@@ -229,19 +201,17 @@ export function JourneyForm() {
       <OncePerField />
       <ExitRulesSection />
       <GoalFields />
-      <DeadlinesSection
-        path={["deadline"]}
-        title="Journey deadlines"
-        hint="Limit how long a customer stays in the journey."
-      />
-      <ReentryAndTiming />
       <TopicField path={[]} />
-      <RequireConsentField />
-      <OwnerFields />
-      <AdvancedFields
-        path={[]}
-        keys={["description", "language", "currency", "identify_by", "lookback", ...handWrittenKeys]}
-      >
+      <AdvancedFields startsFolded path={[]} keys={rareKeys}>
+        <RequireConsentField />
+        <ZoneField path={["zone"]} label="Time zone" placeholder="UTC" />
+        <RecordReentryField />
+        <OwnerFields />
+        <DeadlinesSection
+          path={["deadline"]}
+          title="Journey deadlines"
+          hint="Limit how long a customer stays in the journey."
+        />
         <VariablesSection />
         {!isDeveloper && idField}
         <TextValueField path={["description"]} label="Description" rows={2} spellCheck />

@@ -26,6 +26,7 @@ const lazyForm =
   };
 
 export const AddAudienceStep = lazyForm("AddAudienceStep");
+export const AssigneeField = lazyForm("AssigneeField");
 export const AudienceEntry = lazyForm("AudienceEntry");
 export const AudienceField = lazyForm("AudienceField");
 export const DateEntry = lazyForm("DateEntry");

@@ -1,9 +1,12 @@
-// Chooses between one run per customer and one per order, and asks which field of each signal names the order.
+// Chooses how often a customer or an order runs through the journey, and asks which field of each signal names the order.
 import { useState } from "react";
+import { hasPurchaseValues } from "../../../api/access/session";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
-import { type Journey, valueAt } from "../../../document";
+import { type Journey, type Value, valueAt } from "../../../document";
 import { isField } from "../../../document/condition";
+import { listTriggerSignals } from "../../../document/model";
 import { useRoute } from "../../../routing";
+import { setOrRemove } from "../edits";
 import type { SignalKnowledge } from "../signal-data/meant-fields";
 import { type ReceivedField, joinPath } from "../signal-data/received";
 import { listRecordIds } from "../signal-data/record-ids";
@@ -20,9 +23,10 @@ import {
 } from "../signal-data/record-key";
 import { entrySignals } from "../signal-data/sources";
 import { useForm } from "./context";
-import { Field, useProblemsAt } from "./fields";
+import { CheckboxField, Field, ProblemMessages, useProblemsAt } from "./fields";
 import style from "./forms.module.css";
 import { CommittingInput, Select } from "./input";
+import { DurationField } from "./wait";
 
 const MAX_EXAMPLE_CHARACTERS = 24;
 /** No field's path contains a bare space. */
@@ -110,43 +114,112 @@ export function RecordFieldsOf({ types }: { types: readonly string[] }) {
 }
 
 const customerChoices = {
-  "customer at a time": "Once per customer at a time",
-  "customer ever": "Once per customer, ever",
+  "one at a time": "Once per customer at a time",
+  "after a pause": "Again only after a pause",
+  "once ever": "Once per customer, ever",
+  "any time": "Every time, in separate runs",
 };
-const [ANY_TIME, OTHER_RECORD, OWN_EXPRESSION] = ["any time", "other record", "own expression"];
+type CustomerChoice = keyof typeof customerChoices;
+const [OTHER_RECORD, OWN_EXPRESSION] = ["other record", "own expression"];
+
+const isCustomerChoice = (choice: string): choice is CustomerChoice => choice in customerChoices;
+
+const RESTARTING = { mode: "after_exit", restart: true };
+
+function reentryFor(choice: CustomerChoice): Value | undefined {
+  if (choice === "one at a time") return hasPurchaseValues() ? RESTARTING : undefined;
+  if (choice === "after a pause") return { mode: "after_exit", wait: "30d" };
+  return { mode: choice === "once ever" ? "never" : "concurrent" };
+}
+
+function customerChoiceOf(reentry: Value | undefined): CustomerChoice {
+  const mode = valueAt(reentry, ["mode"]);
+  if (mode === "never" || mode === "concurrent") return mode === "never" ? "once ever" : "any time";
+  return valueAt(reentry, ["wait"]) === undefined ? "one at a time" : "after a pause";
+}
+
+/** What follows from the choice of how often: the length of a pause, or what an ending signal does. */
+function ReentryDetails() {
+  const { journey, value, act } = useForm();
+  const reentry = valueAt(value, ["reentry"]);
+  const choice = customerChoiceOf(reentry);
+  if (choice === "after a pause") return <DurationField keep path={["reentry", "wait"]} label="Pause after leaving" />;
+
+  const later = listTriggerSignals({ ...journey, entry: [] });
+  const canEndItself = entrySignals(journey).some((type) => later.includes(type));
+  const canRestart = hasPurchaseValues() || valueAt(reentry, ["restart"]) !== undefined;
+  return (
+    choice === "one at a time" &&
+    canEndItself &&
+    canRestart && (
+      <CheckboxField
+        path={["reentry", "restart"]}
+        label="If the trigger also ends the journey, start it again"
+        toggle={(restarts) => act(setOrRemove(["reentry"], restarts ? RESTARTING : undefined))}
+      />
+    )
+  );
+}
+
+/** With one run for each record, the rule for a customer applies to each record instead. */
+export function RecordReentryField() {
+  const { value, act } = useForm();
+  if (valueAt(value, ["instance_key"]) === undefined) return null;
+
+  return (
+    <>
+      <Field path={["reentry", "mode"]} problems={[]} label="Run again for the same record">
+        {(control) => (
+          <Select
+            {...control}
+            value={customerChoiceOf(valueAt(value, ["reentry"]))}
+            options={[
+              ["once ever", "Never"],
+              ["one at a time", "After it has ended"],
+              ["after a pause", "After a pause"],
+              ["any time", "At any time"],
+            ]}
+            choose={(choice) => isCustomerChoice(choice) && act(setOrRemove(["reentry"], reentryFor(choice)))}
+          />
+        )}
+      </Field>
+      <ReentryDetails />
+    </>
+  );
+}
 
 export function OncePerField() {
   const { journey, value, signalData: known, act } = useForm();
   const problems = useProblemsAt(["instance_key"], false);
+  const reentryProblems = [...useProblemsAt(["reentry"], false), ...useProblemsAt(["reentry", "mode"], true)];
   const [trigger] = entrySignals(journey);
   const recordKey = readRecordKey(journey, value);
   const hasKey = valueAt(value, ["instance_key"]) !== undefined;
-  if (trigger === undefined && !hasKey) return null;
 
   const records = listRecordOptions(trigger, known);
-  const mode = valueAt(value, ["reentry", "mode"]);
   const currentChoice = () => {
     if (recordKey) return records.find(([field]) => field === recordKey.fields.get(trigger ?? ""))?.[0] ?? OTHER_RECORD;
-    if (hasKey) return OWN_EXPRESSION;
-    return mode === "concurrent" ? ANY_TIME : mode === "never" ? "customer ever" : "customer at a time";
+    return hasKey ? OWN_EXPRESSION : customerChoiceOf(valueAt(value, ["reentry"]));
   };
   const current = currentChoice();
   const choose = (choice: string) => {
-    if (choice in customerChoices) act(runOncePerCustomer(choice === "customer at a time"));
+    if (isCustomerChoice(choice)) act(runOncePerCustomer(reentryFor(choice)));
     else act(runOncePerRecord(choice === OTHER_RECORD ? undefined : choice, known));
   };
+  const otherRecord = records.length > 0 ? "Once per other record…" : "Once per order or other record…";
 
   const record = recordKey ? recordName(journey, recordKey, known) : "record";
   const hint = hasKey
     ? `Each ${record} has its own run, which only signals about that ${record} can move or stop.`
-    : current === "customer at a time" &&
+    : current === "one at a time" &&
+      trigger !== undefined &&
       "While a customer is in the journey, another trigger only updates its fields.";
   // The trigger's own field is part of the choice above.
   const asked = listKeyedSignals(journey, value, known)
     .filter((type) => type !== trigger || current === OTHER_RECORD)
     .filter((type) => recordKey && !isAnsweredByMeaning(journey, recordKey, type, known));
   return (
-    <div className={style.fields}>
+    <div className={style.fields} data-path="reentry">
       <Field path={["instance_key"]} problems={recordKey ? problems : []} label="How often" hint={hint}>
         {(control) => (
           <Select
@@ -155,14 +228,15 @@ export function OncePerField() {
             options={[
               ...Object.entries(customerChoices),
               ...records,
-              [OTHER_RECORD, records.length > 0 ? "Once per other record…" : "Once per order or other record…"],
-              ...(current === ANY_TIME ? [[ANY_TIME, "Every time"] as const] : []),
+              ...(trigger !== undefined || recordKey ? [[OTHER_RECORD, otherRecord] as const] : []),
               ...(current === OWN_EXPRESSION ? [[OWN_EXPRESSION, "As set under More options"] as const] : []),
             ]}
             choose={choose}
           />
         )}
       </Field>
+      <ProblemMessages problems={reentryProblems} />
+      {!hasKey && <ReentryDetails />}
       {recordKey && asked.length > 0 && (
         <div className={style.inset}>
           <RecordFieldsOf types={asked} />

@@ -51,13 +51,7 @@ export function RuleTriggerFields({ path }: { path: Path }) {
           />
         )}
       </Field>
-      {kind === "on" && (
-        <SignalsField
-          path={key}
-          label="Signal"
-          hint={`A customer ${isEntry ? "enters" : "exits"} when this signal arrives.`}
-        />
-      )}
+      {kind === "on" && <SignalsField path={key} label="Signal" />}
       {kind === "date" && <DateEntry path={path} />}
       {(kind === "joins" || kind === "leaves") &&
         (isEntry ? <AudienceEntry path={key} /> : <AudienceField path={key} />)}

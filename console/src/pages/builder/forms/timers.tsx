@@ -57,7 +57,7 @@ export function RepeatsSection({ path }: { path: Path }) {
           <ConditionsField
             path={[...item, "when"]}
             subject="customer"
-            label="Conditions"
+            label="Only if"
             hint="Skip a run unless these are true. The “round” field counts the runs from 1."
           />
         </SectionItem>
@@ -134,7 +134,7 @@ export function RemindersSection({ path }: { path: Path }) {
             <ConditionsField
               path={[...item, "when"]}
               subject="customer"
-              label="Conditions"
+              label="Only if"
               hint="Skip a reminder unless these are true. The “round” field is its position in the list."
             />
           </AdvancedFields>

@@ -2,6 +2,7 @@
 import { type ReactNode, Suspense, lazy, useMemo, useState } from "react";
 import { type Stage, type Transition, valueAt } from "../../../document";
 import { parseCompletionCondition } from "../../../document/results";
+import { hasPurchaseValues } from "../../../api/access/session";
 import { Button } from "../../../components";
 import { type TriggerKind, triggerKindOf, triggerKinds, withTrigger } from "../gestures";
 import { tasksInStage, waitForFirstTask } from "../awaited";
@@ -34,21 +35,26 @@ const triggerHints: Partial<Record<TriggerKind, string>> = {
     "Taken if none of this stage’s conditions is met, or a value is missing. It waits while a task or other result that a condition tests is pending, and while a “Wait until date” is scheduled. It does not wait for signals or time delays.",
 };
 
+const UNTRACKED_HINT =
+  "If the email was skipped or could not be tracked, the customer did not ignore it, so they take neither path.";
+
 /** What a step waits for. The other kinds of trigger don't wait. */
 const waitKinds: Partial<Record<TriggerKind, string>> = {
   after: "A length of time, or a date",
   on: "Something to happen",
-  all: "Several things to happen",
-  sequence: "Several things to happen in order",
-  idle: "Inactivity",
-  absent: "Something not to happen",
-  at: "A date and time",
   when: "A condition to be met",
   task: "A task to be completed",
+  idle: "Inactivity",
+  all: "Several things to happen",
+  sequence: "Several things to happen in order",
+  absent: "Something not to happen",
+  at: "A date and time",
   joins: "Joining an audience",
   leaves: "Leaving an audience",
   manual: "Someone to move them",
 };
+
+const rareWaitKinds = ["all", "sequence", "absent", "at", "joins", "leaves", "manual"];
 
 interface TransitionProps {
   stage: Stage;
@@ -104,6 +110,8 @@ function TriggerKindFields({ stage, way, isWait }: TransitionProps & { isWait?: 
   const hint = isAlone && kind === "otherwise" ? undefined : triggerHints[kind];
   const offersLimit = !way.stays && (!isWait || way === stage.ways.at(-1));
   const waitsForever = offersLimit && stage.ways.every(({ trigger }) => trigger === "signal");
+  const waitsForReader = way.signals.some((type) => type === "email.opened" || type === "email.clicked");
+  const signalHint = waitsForReader && hasPurchaseValues() ? UNTRACKED_HINT : "Any one of these is enough.";
   const isAudienceChange = kind === "joins" || kind === "leaves";
   return (
     <>
@@ -117,12 +125,13 @@ function TriggerKindFields({ stage, way, isWait }: TransitionProps & { isWait?: 
             {...control}
             data-secondary={isWait || undefined}
             value={kind}
+            rare={isWait ? rareWaitKinds : undefined}
             options={Object.entries(labels).filter(([one]) => one !== "otherwise" || !hasOtherwise || one === kind)}
             choose={(next) => setKind(next as TriggerKind)}
           />
         )}
       </Field>
-      {kind === "on" && <SignalsField path={keyPath("on")} label="Signal" hint="Any one of these is enough." />}
+      {kind === "on" && <SignalsField path={keyPath("on")} label="Signal" hint={signalHint} />}
       {isAudienceChange && <AudienceField path={keyPath(kind)} />}
       {kind === "all" && (
         <SignalStepsField path={keyPath("all")} label="Signals" hint="All must arrive, in any order." />

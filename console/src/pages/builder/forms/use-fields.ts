@@ -1,5 +1,5 @@
 // The fields that make sense at a place in the journey.
-import { type Path, type Value, stepSignalTypes, valueAt } from "../../../document";
+import { type Path, type Value, stepSignalTypes, textOf, valueAt } from "../../../document";
 import { useMemo } from "react";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
 import { isToMembers } from "../../../document/members";
@@ -20,6 +20,19 @@ export function enclosingSignalTypes(root: Value, path: Path): string[] {
     if (types.length > 0) return types;
   }
   return [];
+}
+
+export const customerLinkGroup = {
+  name: "For colleagues",
+  fields: [{ expression: "execution.url", title: "Link to the customer" }],
+};
+
+/** Whether the text at a path belongs to a task, or to an email for staff. Only they can open the console. */
+export function isForColleagues(root: Value, path: Path): boolean {
+  const body = valueAt(root, path.slice(0, -1));
+  const to = textOf(valueAt(body, ["to"]));
+  const isInternal = valueAt(body, ["internal"]) ?? (to !== "" && !to.includes("{{"));
+  return path.at(-2) === "task" || (path.at(-2) === "email" && isInternal === true);
 }
 
 /** An account is a customer, so it can have any attribute but the ones that identify a person. */

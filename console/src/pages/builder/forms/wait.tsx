@@ -76,6 +76,7 @@ export function WaitField({ optional, interval, period, lead, ...field }: WaitFi
       className={style.picker}
       aria-label={`${label}: type`}
       value={kind}
+      rare={["date", "calendar", "business"]}
       options={kinds.map(([name, about]) => [name, about.label])}
       choose={(next) => setWait(next === "duration" && optional ? undefined : waitKinds[next as WaitKind].blank)}
     />

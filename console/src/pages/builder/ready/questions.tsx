@@ -2,7 +2,9 @@
 import type { ComponentProps } from "react";
 import type { ReadyQuestion } from "../../../api/journeys/ready";
 import { TextField } from "../../../components";
+import { LabelledControl, inputClass } from "../../../components/field";
 import { RadioCards } from "../../../components/radio-cards";
+import { ProductField } from "../../../revenue/product-field";
 import style from "./ready.module.css";
 
 /** By question. A question that is absent has its default. */
@@ -48,10 +50,19 @@ export function QuestionField({ question, typed, error, answer }: QuestionFieldP
     );
   }
 
+  const label = required || question.default !== "" ? title : `${title} (optional)`;
+  if (question.name === "product") {
+    return (
+      <LabelledControl label={label} hint={help} error={error}>
+        {(control) => <ProductField {...control} className={inputClass()} value={value} choose={answer} />}
+      </LabelledControl>
+    );
+  }
+
   return (
     <TextField
       {...inputsByKind[kind]}
-      label={required || question.default !== "" ? title : `${title} (optional)`}
+      label={label}
       hint={help}
       error={error}
       value={value}

@@ -31,7 +31,7 @@ test("a filter that cannot follow stays as it is, with a notice", () => {
   expect(carry(gifts, orderPlaced)).toEqual({ filter: gifts });
   expect(carry(gifts, wooOrder)).toEqual({
     filter: gifts,
-    notice: "Check the signal filter: it tests “Tags”, which “Places an order in WooCommerce” may not have.",
+    notice: "Check the conditions: one tests “Tags”, which “Places an order in WooCommerce” may not have.",
   });
   expect(carry(largeInShopify, orderPlaced, wooOrder)).toEqual({
     filter: largeInShopify,

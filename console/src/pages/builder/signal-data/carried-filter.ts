@@ -32,7 +32,7 @@ export function carryFilter(
     const path = findUnknownPath(filter, event, received);
     if (path === undefined) continue;
 
-    const notice = `Check the signal filter: it tests “${pathTitle(path)}”, which “${event.sentence}” may not have.`;
+    const notice = `Check the conditions: one tests “${pathTitle(path)}”, which “${event.sentence}” may not have.`;
     return { filter, notice };
   }
   return { filter };

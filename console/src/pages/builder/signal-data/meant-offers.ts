@@ -1,6 +1,6 @@
 // Offers the fields of a journey's business events by their titles, such as "Checkout: Total".
 import { type Journey, type Path, type Transition, type Value, valueAt } from "../../../document";
-import type { FieldType } from "../../../document/field-types";
+import { meantFieldTypes } from "../../../document/field-types";
 import { findMeantField } from "../../../document/wording/fields";
 import {
   type BusinessEvent,
@@ -25,13 +25,6 @@ export interface MeantOffer extends Pick<MeaningField, "title" | "kind"> {
   /** A variable that the builder does not manage, such as a ready journey's, already holds it. */
   isOwn: boolean;
 }
-
-export const meantFieldTypes: Partial<Record<string, FieldType>> = {
-  amount: "number",
-  time: "date",
-  boolean: "boolean",
-  names: "texts",
-};
 
 export const triggerEvents = (journey: Journey, root: Value, meanings?: Meanings) =>
   eventsOfRules(
@@ -137,6 +130,7 @@ export function meantFieldGroups(journey: Journey, offered: readonly OfferedFiel
   return [...Map.groupBy(offered.filter(isAvailable), ({ meant }) => meant?.group ?? "")].map(([name, own]) => {
     const currency = own.find(({ meant }) => meant?.kind === "currency");
     const money = currency ? `money: vars.${currency.name}` : "money";
-    return { name, fields: own.flatMap((one) => (one.meant ? toOption(one, one.meant, money) : [])) };
+    const isTrigger = own.every(({ source }) => source.isTrigger);
+    return { name, isTrigger, fields: own.flatMap((one) => (one.meant ? toOption(one, one.meant, money) : [])) };
   });
 }

@@ -1,13 +1,14 @@
 // The signal fields that the builder's pickers offer. Choosing one writes its expression; `sync.ts` does the rest.
 import { type Journey, type Path, type Value, isMap, valueAt } from "../../../document";
+import { pathsBelow } from "../../../document/field-paths";
 import type { FieldType } from "../../../document/field-types";
 import { isStripeSignal, printDivision } from "../../../document/minor-units";
 import type { FieldGroup, FieldOption } from "../../../components/field-picker";
-import { meantFieldAlias } from "../../../document/wording/fields";
-import { type BusinessEvent, capitalise, noMeanings, recordOf } from "../../../document/wording/vocabulary";
+import { filterFieldsOf } from "../../../document/wording/fields";
+import { type BusinessEvent, noMeanings, recordOf } from "../../../document/wording/vocabulary";
 import { namesFor, readKeptFields } from "./kept-fields";
-import { type SignalKnowledge, meantExample, meantFieldsOf } from "./meant-fields";
-import { type MeantOffer, listMeantOffers, meantFieldGroups, meantFieldTypes } from "./meant-offers";
+import { type SignalKnowledge, meantExample } from "./meant-fields";
+import { type MeantOffer, listMeantOffers, meantFieldGroups } from "./meant-offers";
 import {
   type FieldsBySignal,
   type ReceivedField,
@@ -72,6 +73,8 @@ export interface SignalFieldOption extends FieldOption {
 
 export interface SignalFieldGroup extends FieldGroup {
   fields: readonly SignalFieldOption[];
+  /** The fields are those of the signal that started the journey. */
+  isTrigger?: boolean;
 }
 
 /** The Liquid filters that show a field as people write it. An item's amount has the currency of its `list`. */
@@ -116,11 +119,19 @@ export function signalFieldGroups(
   path: Path,
   titleOf: (type: string) => string = String,
 ): SignalFieldGroup[] {
+  // A list has more than its meaning takes from it.
+  const isRepeated = ({ source, field }: OfferedField) =>
+    field.kind !== "list" &&
+    offered.some(
+      ({ meant, source: other }) =>
+        meant && isSameSource(source, other) && pathsBelow("signal.data", meant.expression).includes(field.path),
+    );
   const ofData = sourcesAt(journey, path).map((source) => ({
+    isTrigger: source.isTrigger,
     name: source.isTrigger ? "Trigger" : source.types.map(titleOf).join(),
     fields: offered
       .filter((one) => !one.meant && isSameSource(one.source, source))
-      .map((one, _, all) => toOption(one, all)),
+      .map((one, _, all) => Object.assign(toOption(one, all), isRepeated(one) && { isRare: true })),
   }));
   return [...meantFieldGroups(journey, offered, path), ...ofData].filter(({ fields }) => fields.length > 0);
 }
@@ -131,12 +142,8 @@ export function filterFieldGroups(events: readonly BusinessEvent[], known: Signa
   const { received, meanings = noMeanings } = known;
   if (!event || others.length > 0) return [];
 
-  const fields = meantFieldsOf(events, meanings)
-    .filter(({ kind }) => kind !== "items")
-    .map(({ name, title, kind }) => {
-      const source = event.fields[name] ?? "";
-      const example = meantExample(source, event.on, received);
-      return { expression: meantFieldAlias(name, source), title, example, type: meantFieldTypes[kind] ?? "text" };
-    });
-  return [{ name: capitalise(recordOf(meanings, event)), fields }];
+  const fields = filterFieldsOf(event, meanings).map(({ source, ...field }) =>
+    Object.assign(field, { example: meantExample(source, event.on, received) }),
+  );
+  return [{ name: `This ${recordOf(meanings, event)}`, fields }];
 }

@@ -69,7 +69,7 @@ test("the key covers each signal under its own name, whichever is chosen first",
   );
   expect(valueAt(parsePlainValue(perOrder), ["reentry", "mode"])).toBe("never");
   expect(problemsOf(perOrder)).toEqual([]);
-  expect(apply(perOrder, runOncePerCustomer(true))).toBe(journey);
+  expect(apply(perOrder, runOncePerCustomer(undefined))).toBe(journey);
 });
 
 test.each(["shop.account.closed", "never.received"])("%s prevents publishing until the author has answered", (type) => {

@@ -151,12 +151,8 @@ export const runOncePerRecord = (path: string | undefined, known: SignalKnowledg
     return combineEdits(writeRecordKey(journey, root, fields, known), setOrRemove(["reentry"], { mode: "never" }));
   });
 
-export const runOncePerCustomer = (mayReturn: boolean): Edit =>
-  planJourneyEdit((_, root) => {
-    const keepsReentry = mayReturn && (valueAt(root, ["reentry", "mode"]) ?? "after_exit") === "after_exit";
-    const reentry = keepsReentry ? [] : [setOrRemove(["reentry"], mayReturn ? undefined : { mode: "never" })];
-    return combineEdits(setOrRemove(KEY_PATH, undefined), ...reentry);
-  });
+export const runOncePerCustomer = (reentry: Value | undefined): Edit =>
+  combineEdits(setOrRemove(KEY_PATH, undefined), setOrRemove(["reentry"], reentry));
 
 /** Answers which field of one signal type identifies the record. */
 export const setRecordField = (type: string, path: string | null, known: SignalKnowledge): Edit =>

@@ -8,10 +8,13 @@ export interface NamedSubject {
   restore: (edited: string) => string;
 }
 
-export function nameSubjectFields(subject: string): NamedSubject {
-  const sources = new Map<string, string>();
+/** `sources` has the field behind each name. Passing the same map again keeps the names stable. */
+export function nameSubjectFields(subject: string, sources = new Map<string, string>()): NamedSubject {
   const shown = subject.replaceAll(FIELD_PATTERN, (source, field: string) => {
-    const words = field.replace(/^.*\.(?:trigger_)?/, "").replaceAll("_", " ");
+    const words =
+      field === "execution.url"
+        ? "link to the customer"
+        : field.replace(/^.*\.(?:trigger_+)?/, "").replaceAll(/_+/g, " ");
     // The same field may appear with different formats, and the subject's own text may contain brackets.
     const isFree = (name: string) => (sources.get(name) ?? source) === source && !subject.includes(name);
     let name = `[${words}]`;
