@@ -117,7 +117,13 @@ async fn gains_and_losses_follow_what_readers_do_and_leave_out_imports() -> Resu
     expect_counts(&client, "3 now, 3 gained, 1 lost").await.context("a new topic")?;
 
     server.commands().expect_exit(0, &words("customer record-consent --everyone --yes")).await?;
-    expect_counts(&client, "4 now, 3 gained, 1 lost").await.context("recorded consent")
+    expect_counts(&client, "4 now, 3 gained, 1 lost").await.context("recorded consent")?;
+
+    let file = server.scratch().join("bounces.csv");
+    std::fs::write(&file, "Email,Reason\nnat@example.org,bounce")?;
+    let file = file.display().to_string();
+    server.commands().expect_exit(0, &["suppression", "import", &file]).await?;
+    expect_counts(&client, "3 now, 3 gained, 1 lost").await.context("an imported bounce")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,17 +6,19 @@
 //! the change in the number of subscribers.
 
 use super::list_changes::address_hash;
-use super::{ConsentObjection, addresses_of};
+use super::{ConsentObjection, addresses_of, suppression_applies};
 use crate::catalog::CatalogState;
 use crate::catalog::subscriptions::IMPORT_ACTOR;
-use crate::catalog::topics::Subscriber;
+use crate::catalog::topics::{Subscriber, overrides_subscription};
 use crate::record_id::RecordId;
 use sojourn_journey::customers::contact::consent::resubscribed_at;
 use sojourn_journey::customers::contact::state::{ConsentSource, ConsentState};
 use sojourn_journey::customers::contact::{ContactPolicy, EMAIL_CHANNEL};
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
-use sojourn_proto::v1;
+use sojourn_proto::v1::Suppression;
+
+const IMPORTED_NOTE: &str = "imported";
 
 /// What one customer adds to the counts of subscribers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,11 +38,18 @@ struct Change {
     is_imported: bool,
 }
 
+/// Says in an entry's note that it comes from a file which gave no time.
+pub fn mark_as_imported(entry: &mut Suppression) {
+    if entry.at == 0 && !entry.note.starts_with(IMPORTED_NOTE) {
+        let separator = if entry.note.is_empty() { "" } else { ": " };
+        entry.note = format!("{IMPORTED_NOTE}{separator}{}", entry.note);
+    }
+}
+
 impl Change {
-    fn of_evidence(evidence: &v1::ConsentEvidence) -> Change {
-        let is_imported =
-            evidence.source() == v1::ConsentSource::Import || evidence.actor == IMPORT_ACTOR;
-        Change { at: Time(evidence.at), is_imported }
+    fn of_entry(entry: &Suppression) -> Change {
+        let is_imported = entry.actor == IMPORT_ACTOR || entry.note.starts_with(IMPORTED_NOTE);
+        Change { at: Time(entry.at), is_imported }
     }
 
     fn counted_at(self) -> Option<Time> {
@@ -98,21 +107,27 @@ impl CatalogState {
         policy: &ContactPolicy,
         customer: &Customer,
     ) -> Option<Change> {
-        let consent = self.consent_with_evidence(workspace, customer);
-        let withdrawal = consent.evidence.filter(|e| e.state() != v1::ConsentState::Subscribed);
-        let mut ends = Vec::from_iter(withdrawal.as_deref().map(Change::of_evidence));
+        let own = customer.consent_evidence().filter(|e| e.state != ConsentState::Subscribed);
+        let mut ends =
+            Vec::from_iter(own.map(|own| Change {
+                at: own.at,
+                is_imported: own.source == ConsentSource::Import,
+            }));
 
+        let who = Subscriber::from_customer(customer);
         let emails = addresses_of(customer, EMAIL_CHANNEL);
-        for block in consent.blocks.iter().filter(|block| emails.contains(&block.address)) {
-            ends.push(Change { at: Time(block.at), is_imported: block.actor == IMPORT_ACTOR });
-        }
+        let listed = self.consent_listing(workspace, &who, None).entries;
+        let stops_email = |entry: &&Suppression| {
+            emails.contains(&entry.address) && suppression_applies(entry, customer)
+        };
+        ends.extend(listed.iter().filter(stops_email).map(Change::of_entry));
 
+        // The last topic that they left is the one that ended their broadcasts.
         let objection = self.broadcast_objection(workspace, policy, customer);
         if matches!(objection, Some(ConsentObjection::Missing(_))) {
-            let topics = self.topic_choices_with_evidence(workspace, policy, customer);
-            let left = topics.iter().filter(|topic| topic.state() == v1::ConsentState::OptedOut);
-            let evidence = left.filter_map(|topic| topic.evidence.as_deref());
-            ends.extend(evidence.map(Change::of_evidence).max());
+            let entries = self.suppression_entries_for(workspace, &who);
+            let left = entries.iter().filter(|e| !e.topic.is_empty() && overrides_subscription(e));
+            ends.extend(left.map(Change::of_entry).max());
         }
         ends.into_iter().min()
     }
