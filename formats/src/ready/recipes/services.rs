@@ -157,7 +157,7 @@ fn offer_stop_on_reply(plan: &mut Plan<'_>) -> Result<(), Error> {
         choice(
             "stop",
             "Stop, and leave it to a colleague",
-            "Connect your email provider’s replies under Signals → Integrations first.",
+            "Connect your email provider’s replies under Settings → Connections first.",
         ),
     ];
     let asked = question("on_reply", "If the client replies", "");

@@ -121,7 +121,7 @@ fn missing_replies_warning(
         .filter(|hook| hook.document.contains("replies"))
         .any(|hook| Definition::parse(&hook.document).is_ok_and(|own| own.replies.is_some()));
     let message = "Nothing receives replies yet, so this journey will treat every email as \
-                   unanswered. Connect your email provider’s replies under Signals → Integrations.";
+                   unanswered. Connect your email provider’s replies under Settings → Connections.";
     (!is_received).then(|| message.to_owned())
 }
 
