@@ -1,5 +1,6 @@
 // A page of message records, with what happened to each.
 import type { Identifier } from "../routing";
+import { describeSkipReason } from "../format/skip-reasons";
 import { humaniseId } from "../format/states";
 import { type Column, EmptyState, Pager, MutedText, Table, Tag, Time, type usePager } from ".";
 import type { Tone } from "./text";
@@ -19,7 +20,7 @@ interface Message extends Partial<Record<`${"sent" | (typeof recipientReactions)
 }
 
 const describeDetail = ({ reason, replySubject, untracked }: Message) =>
-  reason || (replySubject && `“${replySubject}”`) || (untracked && "Not tracked");
+  describeSkipReason(reason) || (replySubject && `“${replySubject}”`) || (untracked && "Not tracked");
 
 const MessageResult = ({ message }: { message: Message }) => (
   <span>

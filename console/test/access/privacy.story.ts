@@ -27,6 +27,7 @@ test("an administrator exports a customer, erases them and gets a receipt", asyn
 
   const user = await User.create(browser, server.page);
   await user.open("/w/default/customers#email=ada%40example.com");
+  await user.pick("More actions", "Personal data…");
   const downloading = user.page.waitForEvent("download");
   await user.click(user.button("Export"));
   const lines = (await readFile(await (await downloading).path(), "utf8")).trim().split("\n");

@@ -98,13 +98,13 @@ test("clicking any weekly number on Home lists exactly the records that it count
   const numbers = names.filter((name) => /^\d+ /.test(name));
   // The chart's points for the last two weeks.
   const points = names.filter((name) => /^(Entered|Exited|Converted),/.test(name)).filter((_, at) => at % 12 >= 10);
-  expect([numbers.length, points.length]).toEqual([25, 6]);
+  expect([numbers.length, points.length]).toEqual([19, 6]);
   const listed = new Map<string, string[]>();
   const rows = page.locator("main tbody tr");
   for (const name of [...numbers, ...points]) {
     // Points with equal values cover each other.
     await page.getByLabel(name, { exact: true }).dispatchEvent("click");
-    await page.getByRole("heading", { level: 1, name: "Records" }).waitFor();
+    await page.getByRole("heading", { level: 1, name: "Activity" }).waitFor();
     await rows
       .or(page.getByText(/^(0 of |No matching )/))
       .first()
@@ -116,7 +116,11 @@ test("clicking any weekly number on Home lists exactly the records that it count
   }
   expect(listed.get("8 entered this week")).toEqual([...numberedNames("new", 5), ...numberedNames("trial", 3)]);
   expect(listed.get("4 entered sale by this time last week")).toEqual(numberedNames("early", 4));
-  expect(listed.get("3 exited this week")).toEqual(["early0", "late0", "new0"]);
+  expect(listed.get(points.filter((name) => name.startsWith("Exited")).at(-1) ?? "")).toEqual([
+    "early0",
+    "late0",
+    "new0",
+  ]);
   expect(listed.get("2 converted this week")).toEqual(["early0", "new0"]);
   expect(listed.get("3 deadlines this week")).toEqual(numberedNames("trial", 3));
   expect(listed.get("9 deadlines next week")).toHaveLength(9);
@@ -130,10 +134,12 @@ test("Home's numbers for the last 30 days match the record lists that they link 
   const user = await User.create(browser, server.page);
   const { page } = user;
   await user.open("/w/default/");
-  await page.getByRole("img", { name: /^Entries and conversions on each of the last 30 days/ }).waitFor();
-  await page.getByRole("row", { name: /^Sale/ }).getByRole("link", { name: "Open 9" }).waitFor();
+  await page.getByRole("img", { name: /^Entries and conversions on each of 30 days/ }).waitFor();
+  await page.getByRole("row", { name: /^Sale/ }).getByRole("link", { name: "12 entered sale" }).waitFor();
+  // Nothing counts as a purchase here, and nobody has subscribed.
+  expect(await page.getByText(/^(Revenue from emails|Share of sales|Subscribers gained)$/).count()).toBe(0);
   expect(await user.accessibilityViolations()).toEqual([]);
-  for (const name of ["15 entered", "3 exited", "2 converted in sale"]) {
+  for (const name of ["15 entered", "2 converted", "2 converted in sale"]) {
     await user.click(page.getByLabel(name, { exact: true }));
     await user.sees(new RegExp(`^${Number.parseInt(name)} records$`));
     await page.goBack();

@@ -97,7 +97,9 @@ test("a user says which signal is an order, and a question then counts each orde
   await user.sees(/^Your 3 paid orders came to €49\.99 and (JP)?¥700 after refunds\./);
   const figure = (title: string) => user.page.locator(`span:text-is("${title}") + div strong`);
   await expectTexts(figure("Revenue from emails"), ["€0.00"]);
-  await expectTexts(figure("Converted"), ["4"]);
+  await expectTexts(figure("Share of sales"), ["0%"]);
+  const converted = user.page.getByRole("table", { name: "Journeys" }).locator('td[data-label="Converted"]');
+  await expect.poll(async () => (await converted.allInnerTexts()).reduce((sum, text) => sum + Number(text), 0)).toBe(4);
   await checkAppearance(user, "meaning-home");
 });
 

@@ -37,7 +37,7 @@ const meanings: Pick<SignalMeaning, "type" | "meaning" | "fields">[] = [
   {
     type: "shop.ordered",
     meaning: "order.placed",
-    fields: { order, total: "signal.data.total", currency: "signal.data.currency" },
+    fields: { order, total: "signal.data.total", currency: "signal.data.currency", items: "signal.data.items" },
   },
   { type: "shop.cancelled", meaning: "order.cancelled", fields: { order } },
   { type: "shop.refunded", meaning: "order.refunded", fields: { order, refunded_total: "signal.data.refunded" } },
@@ -89,10 +89,16 @@ async function tradeForTwoWeeks(shop: Business) {
   await signal("bo", "ordered", { id: "B1", total: 50, currency: "EUR" });
   await signal("bo", "ordered", { id: "B2", total: 500, currency: "EUR" });
   await signal("cy", "ordered", { id: "C1", total: 99, currency: "EUR" });
-  await signal("di", "ordered", { id: "D1", total: 30, currency: "EUR" });
+  await signal("di", "ordered", { id: "D1", total: 30, currency: "EUR", items: [{ name: "Fern", quantity: 2 }] });
   await signal("di", "ordered", { id: "D2", total: 7, currency: "GBP" });
   await signal("bo", "refunded", { id: "B1", refunded: 10 });
   await signal("bo", "cancelled", { id: "B2" });
+}
+
+/** Moves to noon on this day of the next month. */
+async function advanceToNextMonth({ calendar }: Business, day: number) {
+  const today = new Date(calendar.now());
+  await calendar.advanceBy(Date.UTC(today.getUTCFullYear(), today.getUTCMonth() + 1, day, 12) - calendar.now());
 }
 
 function grpcWebResponse(message: Uint8Array) {
@@ -122,10 +128,13 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
   const headline = page.getByText("Revenue from emails").locator("..");
   await expectTexts(headline, matching(/€90\.00 and £7\.00 €50\.00 and £7\.00 of it after sending only vs €0\.00/));
   await expectTexts(revenue.locator("tbody tr"), [
-    "Welcome 3 – €50.00 and £7.00 €50.00 and £7.00",
-    "Broadcast “Sale” 1 €40.00 – €40.00",
-    "All emails 4 €40.00 €50.00 and £7.00 €90.00 and £7.00",
+    "Welcome 3 €50.00 and £7.00 –",
+    "All journeys 3 €50.00 and £7.00 –",
+    "Broadcast “Sale” 1 €40.00 –",
+    "All broadcasts 1 €40.00 –",
+    "All emails 4 €90.00 and £7.00 –",
   ]);
+  await expectTexts(page.getByText("Share of sales").locator(".."), matching(/48% of €189\.00 in sales/));
   await user.sees("Your 5 paid orders came to €189.00 and £7.00 after refunds.");
   await checkAppearance(user, "results-home");
   await expectOrders(
@@ -133,6 +142,10 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
     "results-uncredited",
     /^cy@\S+ C1 .* No email .*€99\.00$/,
   );
+
+  await user.navigateTo("Broadcasts");
+  await page.getByRole("row", { name: /^Sale .*€40\.00 from Sale$/ }).waitFor();
+  await checkAppearance(user, "results-broadcasts");
 
   await user.navigateTo("Journeys");
   await page.getByRole("row", { name: /^Welcome .*€50\.00 and £7\.00.* all after sending only$/ }).waitFor();
@@ -230,4 +243,54 @@ test("Home asks what a purchase is if goals disagree, and then counts past order
   await question.getByLabel("Count purchases from").selectOption("@goal:paying");
   await expectTexts(user.page.getByText("Revenue from emails").locator("..").locator("strong"), ["€15.00"]);
   await question.waitFor({ state: "detached" });
+});
+
+test("Home compares last month's revenue and subscribers with the month before", options, async () => {
+  const shop = await openBusiness(fern);
+  const { user, server, calendar } = shop;
+  const { page } = user;
+  const signal = senderFor(shop);
+  const choose = (name: string, type: string) => {
+    const ago = (Date.now() - calendar.now()) / DAY;
+    return send(server.api, [{ who: `${name}@example.com`, type: `email.${type}`, ago }], workspace);
+  };
+
+  await advanceToNextMonth(shop, 2);
+  await tradeForTwoWeeks(shop);
+  await choose("ann", "subscribed");
+  await advanceToNextMonth(shop, 20);
+  await signal("eve", "joined");
+  await calendar.advanceBy(HOUR);
+  await signal("eve", "ordered", { id: "E1", total: 135, currency: "EUR" });
+  await signal("cy", "ordered", { id: "C2", total: 405, currency: "EUR" });
+  for (const name of ["bo", "cy"]) await choose(name, "subscribed");
+  await choose("ann", "unsubscribed");
+  await advanceToNextMonth(shop, 3);
+
+  await user.open("/");
+  await user.pick("Period", "Last month");
+  const tile = (title: string) => page.getByText(title, { exact: true }).locator("..");
+  await expectTexts(tile("Revenue from emails"), matching(/€135\.00 .*50% vs €90\.00 in the month before$/));
+  await expectTexts(tile("Share of sales"), matching(/25% of €540\.00 in sales vs 48% in the month before$/));
+  await expectTexts(tile("Subscribers gained"), matching(/ 2 .*vs 1 in the month before 2 in all now$/));
+  await expectTexts(tile("Subscribers lost"), matching(/ 1 vs 0 in the month before$/));
+  await expectTexts(
+    page.getByRole("table", { name: "Revenue" }).locator("tbody tr"),
+    matching(
+      /^Welcome 1 €135\.00 €50\.00 and £7\.00$/,
+      /^All journeys 1 €135\.00 €50\.00 and £7\.00$/,
+      /^Broadcast “Sale” 0 – €40\.00 .*100%$/,
+      /^All broadcasts 0 – €40\.00 .*100%$/,
+      /^All emails 1 €135\.00 €90\.00 and £7\.00$/,
+    ),
+  );
+  await checkAppearance(user, "results-last-month");
+
+  // Eve ordered later in her month than this one has got.
+  await user.pick("Period", "This month");
+  await expectTexts(tile("Revenue from emails"), matching(/€0\.00 vs €0\.00 by this time last month$/));
+
+  await user.open(`/w/${workspace}/customers#email=di@example.com`);
+  await page.getByRole("region", { name: "Timeline" }).getByText("€30.00: 2 × Fern").waitFor();
+  await checkAppearance(user, "results-customer-orders");
 });

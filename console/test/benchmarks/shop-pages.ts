@@ -101,10 +101,10 @@ export function examplePages({ newsletter, execution }: Latest): Example[] {
     builder: [{ title: "Builder", route: { page: "builder", name: journey } }],
     templates: [{ title: "Email templates", route: { page: "templates" } }],
     template: [{ title: "A template", route: { page: "template", name: "news" } }],
-    inbox: [{ title: "Inbox", route: { page: "inbox" } }],
+    inbox: [{ title: "Test emails", route: { page: "inbox" } }],
     suppressions: [{ title: "Suppression list", route: { page: "suppressions" } }],
     executions: [
-      { title: "Records", route: { page: "executions", filter: {} }, needsHistory: ALL_EXECUTIONS },
+      { title: "Activity", route: { page: "executions", filter: {} }, needsHistory: ALL_EXECUTIONS },
       { title: "Records of a rare journey", route: { page: "executions", filter: { journey: ["welcome_series"] } } },
     ],
     execution: [{ title: "An execution", route: { page: "execution", id: execution } }],

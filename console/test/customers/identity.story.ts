@@ -73,6 +73,8 @@ test("a support person resolves a conflict by merging, and unlinks a reassigned 
   await user.sees(/crm_id:8 and crm_id:7 are different people/);
   expect(await user.accessibilityViolations()).toEqual([]);
   await user.click(user.link("crm_id=8"));
+  await user.sees("Not linked to this customer, because of a conflict: email=ada@example.com");
+  await user.click(user.button("Review…"));
   await user.click(user.button("Merge with email=ada@example.com"));
   await user.sees(/Leiden.* replaces .*Delft/);
   await user.sees("First order: one entry ends as merged, and another continues.");
@@ -88,6 +90,8 @@ test("a support person resolves a conflict by merging, and unlinks a reassigned 
   await user.click(user.button("Unlink phone=555"));
   await user.page.getByLabel("Reason").fill("Number reassigned");
   await user.click(user.button("Unlink identifier"));
+  await user.button("Unlink identifier").waitFor({ state: "detached" });
+  await user.click(user.button("Close"));
   await user.page.getByLabel("Technical detail").check();
   await user.sees(/Unlinked phone=555 .*Number reassigned/);
   expect(await keyOf(workspace, "phone", "555")).toBe("555");

@@ -35,7 +35,7 @@ async function createRemindedCustomer(who: string) {
 async function openHome(options?: Parameters<typeof User.create>[2]) {
   const user = await User.create(browser, inject("console"), options);
   await user.open("/");
-  await user.sees("In progress");
+  await user.sees("Entries and conversions per day");
   return user;
 }
 

@@ -118,7 +118,7 @@ test("a user creates a hook for an application, and sees the results of its deli
   const space = `hook-${runId}`;
   const user = await User.create(browser, inject("console"));
   await user.open(`/w/${space}/signals`);
-  await user.click(user.link("Incoming webhooks"));
+  await user.openSettings("Connections", "Incoming webhooks");
   await user.click(user.button("New webhook…"));
   await user.type("shop");
   const sent = { buyer: { mail: "ann@example.com" }, total: 45 };

@@ -82,7 +82,7 @@ test(
       actor: "Kim",
     });
     const user = await openWorkspace(workspace);
-    await user.navigateTo("Signals", "Integrations");
+    await user.openSettings("Connections");
     await user.link(/^stripe$/).click();
 
     const link = button(user.page, "Link identifiers");

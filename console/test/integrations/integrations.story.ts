@@ -14,7 +14,7 @@ const api = apiOf(inject("server"));
 async function openIntegrations(workspace: string) {
   const user = await User.create(await sharedBrowser(), inject("console"));
   await user.open(`/w/${workspace}/`);
-  await user.navigateTo("Signals", "Integrations");
+  await user.openSettings("Connections");
   return { user, page: user.page, dialog: user.page.getByRole("dialog") };
 }
 

@@ -17,10 +17,10 @@ function largeJourney(stages: number): string {
 }
 
 test("the journey diagram shows counts per stage and lists a stage's customers, two clicks from Home", async () => {
-  const user = await User.create(browser, inject("console"));
+  const user = await User.create(browser, inject("console"), { developer: true });
   await user.open("/");
   const journey = user.page.getByRole("row").filter({ hasText: "From sign-up to first order" });
-  await journey.getByRole("link", { name: /^Confirmed \d+$/ }).waitFor();
+  await journey.waitFor();
   user.resetClickCount();
   await user.click(journey.getByRole("link", { name: "From sign-up to first order" }));
   const waiting = user.page.locator('[data-box="choice confirmed"] [data-figure=waiting] a');

@@ -89,11 +89,10 @@ test("a goal that is added later counts orders after the last email, with their 
 
   const goal = page.getByRole("region", { name: "Goal" });
   await goal.getByText("order.placed within 7 days of the entry.").waitFor();
-  expect(await goal.getByRole("definition").allTextContents()).toEqual([
-    "40% 2 of 5 entries",
-    "1 not in the rate",
-    "2 may yet reach the goal",
-  ]);
+  await page.getByRole("group", { name: "Results" }).getByText("(2 of 5)").waitFor();
+  await goal
+    .getByText("1 entry reached it before any message, which the rate does not count. 2 entries may yet reach it.")
+    .waitFor();
   const revenue = page.getByRole("region", { name: "Revenue" });
   await expectTexts(revenue.getByRole("definition"), [
     "€40.50 from 1 order, after refunds",

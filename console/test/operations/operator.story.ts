@@ -19,35 +19,33 @@ afterAll(async () => {
 async function openHome(url = cluster.page, home = "/") {
   const user = await User.create(browser, url);
   await user.open(home);
-  await user.page.getByRole("heading", { name: /Status|Needs attention/ }).waitFor();
+  await user.page.getByRole("heading", { level: 1, name: "Home" }).waitFor();
   user.resetClickCount();
   return user;
 }
 
 describe("a cluster operator", () => {
-  test("sees the cluster's health without a click, and compares all replicas with two clicks", async () => {
+  test("sees the cluster's health with two clicks, and compares all replicas with one more", async () => {
     const user = await openHome();
-    await user.sees("No issues");
+    await user.openSettings("Cluster");
     await user.sees(/4 nodes are responding/);
-    expect(user.clicks).toBe(0);
-    await user.click(user.link("Cluster"));
     await user.click(user.button("Compare replicas"));
-    expect(user.clicks).toBe(2);
+    expect(user.clicks).toBe(3);
     await user.sees(/All replicas of \d+ shards are equal/);
     expect(await user.accessibilityViolations()).toEqual([]);
     expect(user.errors).toEqual([]);
   });
 
-  test("drains a node after a dry run, with three clicks", async () => {
+  test("drains a node after a dry run, with four clicks", async () => {
     const user = await openHome();
-    await user.click(user.link("Cluster"));
+    await user.openSettings("Cluster");
     const row = user.page.getByRole("row").filter({ hasText: "Drain…" }).last();
     await user.click(row.getByRole("button", { name: "Drain…" }));
     await user.sees(/shards? moves?, one at a time|No replica moves/);
     await user.type("New disks");
     expect(await user.accessibilityViolations()).toEqual([]);
     await user.click(user.button(/^Drain /).last());
-    expect(user.clicks).toBe(3);
+    expect(user.clicks).toBe(4);
     await user.sees(/: started/);
     const state = async () => (await cluster.api.cluster.getStatus({})).change?.reason;
     await expect.poll(state, { timeout: 20_000 }).toBe("New disks");

@@ -103,7 +103,7 @@ test("without an email provider, Home names the journeys whose email is skipped"
   await seesOnlyTheMissingBackup(attention);
   await publish(api, welcome, "Ada");
   await attention.getByText("No email provider is configured. This affects Welcome series.").waitFor();
-  expect(await user.link("Inbox").count()).toBe(0);
+  expect(await user.link("Test emails").count()).toBe(0);
   expect(await user.accessibilityViolations()).toEqual([]);
 });
 

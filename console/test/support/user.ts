@@ -89,6 +89,15 @@ export class User {
       await this.click(navigation.getByRole("link", { name: new RegExp(`^${entry}( ?,|$)`) }));
   }
 
+  /** Opens an entry of the menu of Settings, and then any of its tabs. */
+  async openSettings(entry: string, tab?: string) {
+    const linkIn = (menu: string, name: string) =>
+      this.page.getByRole("navigation", { name: menu, exact: true }).getByRole("link", { name, exact: true });
+    await this.navigateTo("Settings");
+    await this.click(linkIn("Settings", entry));
+    if (tab !== undefined) await this.click(linkIn(entry, tab));
+  }
+
   /** A key that does something counts as a click. */
   async press(key: string) {
     this.clicks += 1;

@@ -90,13 +90,13 @@ test("large diagrams and long lists move smoothly", { timeout: 300_000 }, async 
     const fresh = await User.create(browser, sojourn.page);
     const first = await took(async () => {
       await fresh.open(`/w/${workspace}/`);
-      await fresh.sees("Current stages");
+      await fresh.sees("Conversion rate, all time");
     });
     // Pause as a real user would before the next click.
     await fresh.page.waitForTimeout(1_000);
     const next = await took(async () => {
-      await fresh.link("Cluster").click();
-      await fresh.sees(/select one to see/);
+      await fresh.navigateTo("Journeys");
+      await fresh.sees("In progress");
     });
     await fresh.page.keyboard.press("/");
     const key = await took(async () => {

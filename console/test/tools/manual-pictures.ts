@@ -196,7 +196,7 @@ test("readme", async () => {
       file: "home.png",
       address: "",
       height: 1040,
-      ready: "main:has(svg text):is(:has-text('Needs attention'), :has-text('No issues'))",
+      ready: "main:has(svg text):has-text('All emails'):has-text('in all now')",
     },
     { file: "path-finder.png", address: "paths", height: 1160, ready: "[data-settled=true] [data-activity]" },
     {

@@ -43,7 +43,6 @@ async function setUpSending(user: User, port: number, publicUrl: string) {
   await page.getByRole("dialog").waitFor({ state: "detached" });
   await fillField(page, "Sender", "Acme <hello@example.com>");
   await fillField(page, "Public URL", publicUrl);
-  await page.getByLabel("Track opens and clicks").check();
   await fillField(page, "Send a test to", "kim@example.com");
   await button(page, "Send test email").click();
   await user.sees("Wrong user name or password");
@@ -55,6 +54,11 @@ async function setUpSending(user: User, port: number, publicUrl: string) {
   await checkAccessibility(user, "sending");
   await fillField(page, "SMTP host", "localhost");
   await user.sees("Enter the password again");
+
+  await user.open("/w/default/settings/messaging");
+  await chooseOption(page, "Track", "Everyone");
+  await button(page, "Save changes").click();
+  await user.sees("Messaging settings saved");
 }
 
 async function importContacts(user: User) {

@@ -33,14 +33,12 @@ async function openShop() {
   return User.create(await sharedBrowser(), server.page);
 }
 
-test("a step has its card's name on Home, in Move and in the timeline", { tags: ["slow"] }, async () => {
+test("a step has its card's name in Move and in the timeline", { tags: ["slow"] }, async () => {
   const user = await openShop();
   const { page } = user;
   await user.open(`/w/${workspace}/journeys/series`);
   await user.sees("Cooling off");
   await saveScreenshot(user, "names-canvas");
-  await user.open(`/w/${workspace}/`);
-  await user.link("Wait 2 days 1").waitFor();
 
   await user.open(`/w/${workspace}/customers#email=ann@example.com`);
   await button(page, "Move…").click();

@@ -10,8 +10,12 @@ export type { DailyPeriod };
 export type DailyCountsResponse = GetDailyCountsResponse;
 export type DailyMeasure = Exclude<keyof DailyCounts, `$${string}`>;
 
-export const useDailyCounts = (workspace: string, days: number, when = true) =>
-  useRead(Journeys.method.getDailyCounts, { workspace, days, timeZone: zoneName() }, { every: 10_000, when });
+export const useDailyCounts = (workspace: string, range: { days: number; at?: bigint } | undefined) =>
+  useRead(
+    Journeys.method.getDailyCounts,
+    { workspace, ...range, timeZone: zoneName() },
+    { every: 10_000, when: range !== undefined },
+  );
 
 /** The sum of a measure over all journeys, without broadcasts. */
 export const journeyTotal = <M extends string>(counts: Record<string, Record<M, bigint>>, measure: M): bigint =>

@@ -90,6 +90,18 @@ export function useResults(request: ResultsRequest, when = true) {
   return read;
 }
 
+/** The subscribers now, and those who were gained and lost in each period. It waits until there are periods. */
+export function useSubscribers(workspace: string, periods: { from: bigint; to: bigint }[]) {
+  const [isCounting, setCounting] = useState(false);
+  const read = useApiQuery(
+    ["subscribers", workspace, periods.map(({ from }) => from).join(" ")],
+    (signal) => call(Results.method.getSubscribers, { workspace, periods }, signal),
+    { when: periods.length > 0, every: isCounting ? REFRESH_WHILE_COUNTING_MS : REFRESH_MS },
+  );
+  if (isCounting !== (read.data?.progress?.awaitsUpgrade === false)) setCounting(!isCounting);
+  return read;
+}
+
 /** The page that starts at the token `from`. */
 export function useOrders(
   workspace: string,

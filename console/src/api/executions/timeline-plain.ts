@@ -102,6 +102,10 @@ function describeTagging(attributes: Uint8Array): string {
   return changes.filter(Boolean).join(". ") || "Tags changed";
 }
 
+/** Whether only time has passed. A message that this led to has a line of its own once it is attempted. */
+export const isUneventfulTimer = ({ sourceKind, effects }: TimelineItem) =>
+  sourceKind === "clock" && effects.every(({ tone }) => tone === "plain" || tone === "quiet");
+
 export function plainTimelineItems(
   entries: readonly TimelineEntry[],
   find: JourneyLookup,

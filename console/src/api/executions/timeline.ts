@@ -1,9 +1,11 @@
 // Builds the timeline for display: newest first, grouped by day. A cause and its effects form one item, as do all
 // attempts of an action.
 import { type Journey, listTriggerSignals } from "../../document/model";
-import { formatList, pluralise } from "../../format/numbers";
+import { formatMoney } from "../../format/money";
+import { formatList, formatNumber, pluralise } from "../../format/numbers";
 import { isDemandsNote, isProgressNote, parsePlace } from "../../document/place";
 import { describePlace } from "../../document/place-words";
+import { describeSkipReason } from "../../format/skip-reasons";
 import { humaniseId } from "../../format/states";
 import { formatTimePhrase, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
@@ -189,7 +191,10 @@ function describeEvent(
       if (outcome?.case === "failed")
         return toPhrase(`${name} failed after ${pluralise(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
       if (outcome?.case === "skipped")
-        return toPhrase(`${name} skipped: ${outcome.value}`, isImportSkip(event) ? "quiet" : "warn");
+        return toPhrase(
+          `${name} skipped: ${describeSkipReason(outcome.value)}`,
+          isImportSkip(event) ? "quiet" : "warn",
+        );
       if (isToTeam && outcome?.value) return toPhrase(outcome.value);
       if (manual && outcome?.value) return toPhrase(`${done} by ${outcome.value}`);
       return toPhrase(`${done}${times}`, "quiet");
@@ -370,6 +375,18 @@ function editedAttributes({ cause }: TimelineEntry): string | undefined {
     : undefined;
 }
 
+/** Such as "£240.00: 2 × Wool rug, Lamp". */
+function describeOrder({ order }: TimelineEntry): string | undefined {
+  if (!order) return undefined;
+  const { total, currency, products, moreProducts } = order;
+  const names = products.map(({ name, quantity = 1 }) =>
+    quantity === 1 ? name : `${formatNumber(quantity)} × ${name}`,
+  );
+  if (moreProducts > 0) names.push(`and ${formatNumber(moreProducts)} more`);
+  const amount = total === undefined ? "" : formatMoney({ amount: total, currency });
+  return [amount, names.join(", ")].filter(Boolean).join(": ") || undefined;
+}
+
 /** What a signal says about its customer's accounts. It may only repeat a membership, so this does not say "joined". */
 function statedMemberships({ cause }: TimelineEntry): string | undefined {
   const entries = cause?.cause.case === "signal" ? cause.cause.value.memberOf : [];
@@ -419,7 +436,7 @@ export function timelineItems(
         },
       ),
     );
-    const note = editedAttributes(entry) ?? statedMemberships(entry);
+    const note = editedAttributes(entry) ?? describeOrder(entry) ?? statedMemberships(entry);
     const arrival = arrivals.get(entry);
     const routine = note === undefined && arrival === undefined && effects.every((effect) => effect.tone === "quiet");
     const item: TimelineItem = {

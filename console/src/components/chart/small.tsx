@@ -1,5 +1,4 @@
 // Charts that fit in a table cell or under a number.
-import type { ReactNode } from "react";
 import style from "./small.module.css";
 
 /** The shape of a series, scaled from zero to its own maximum. Without a `label` it is decoration. */
@@ -26,21 +25,17 @@ export interface Segment {
   key: string;
   value: number;
   colour: string;
-  /** Shown on hover. */
-  title?: string;
 }
 
-/** Parts of a whole, side by side. It is decoration, so `children` must give the numbers. */
-export function SegmentBar({ segments, children }: { segments: readonly Segment[]; children?: ReactNode }) {
+/** Parts of a whole, side by side. It is decoration, so the numbers must stand beside it. */
+export function SegmentBar({ segments }: { segments: readonly Segment[] }) {
   return (
     <span className={style.segments}>
       <span className={style.bar} aria-hidden>
         {segments.map(
-          ({ key, value, colour, title }) =>
-            value > 0 && <span key={key} title={title} style={{ flexGrow: value, background: colour }} />,
+          ({ key, value, colour }) => value > 0 && <span key={key} style={{ flexGrow: value, background: colour }} />,
         )}
       </span>
-      {children}
     </span>
   );
 }

@@ -22,6 +22,7 @@ import { formatDateTime, formatReportPeriod, zoneName } from "../../format/times
 import { trackedCount } from "../../api/messaging/tracking";
 import { hasRevenue, useResults } from "../../api/analytics/results";
 import { RevenueCell } from "../../revenue/amounts";
+import { ResultsStatus } from "../../revenue/status";
 import { BroadcastPage } from "./broadcast";
 import { DraftsPanel, useDrafts } from "./drafts";
 import { StateTag, summariseRecipients } from "./status";
@@ -114,6 +115,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
       {missing > 0 && (
         <Notice tone="warn">The counts are incomplete: {pluralise(missing, "shard")} unavailable.</Notice>
       )}
+      {all.length > 0 && <ResultsStatus results={results} />}
       {drafts.length > 0 && <DraftsPanel workspace={workspace} drafts={drafts} />}
       <Panel flush>
         <ReadResult read={read}>

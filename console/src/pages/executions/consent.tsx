@@ -1,7 +1,7 @@
-// Whether a customer may be contacted: their own opt-out, and any of their addresses on the suppression list.
+// Whether a customer may be contacted: their own opt-out, their addresses on the suppression list, topics and tracking.
 import { useState } from "react";
 import { type Identifier, Link } from "../../routing";
-import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
+import { Checkbox, ConfirmDialog, Menu, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
 import { callWrite, ConsentState, type GetCustomerResponse, refreshAll } from "../../api";
 import {
   describeMissingConsent,
@@ -12,6 +12,8 @@ import {
 } from "../../api/messaging/suppressions";
 import { EvidenceList, FoldedEvidence } from "./consent-evidence";
 import style from "./executions.module.css";
+import { ChangeTopicsDialog, TopicRows, useTopics } from "./topics";
+import { oppositeTrackingChoice, TrackingDialog, TrackingRow } from "./tracking";
 
 interface CustomerRef {
   workspace: string;
@@ -78,7 +80,12 @@ function consentVerbs({ consent, broadcastCheck }: GetCustomerResponse): Consent
 
 export function CustomerConsent({ record, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
   const [chosenVerb, setChosenVerb] = useState<ConsentVerb>();
-  const { consent, emailCheck, broadcastCheck } = record;
+  const [isChangingTopics, setChangingTopics] = useState(false);
+  const [trackingChoice, setTrackingChoice] = useState<boolean>();
+  const topics = useTopics(owner);
+  const { consent, emailCheck, broadcastCheck, tracking } = record;
+  const offeredTracking = oppositeTrackingChoice(tracking);
+  const needs = "executions.act";
   const { label, tone, icon } = describeConsent(consent);
   const since = consent?.unsubscribedAt ?? consent?.resubscribedAt;
   const journeyEmails = describeJourneyEmails(record);
@@ -88,13 +95,22 @@ export function CustomerConsent({ record, ...owner }: CustomerRef & { record: Ge
     <Panel
       title="Consent"
       beside={
-        <span className={style.verbs}>
-          {consentVerbs(record).map((verb) => (
-            <Button key={verb} needs="executions.act" small look="quiet" onClick={() => setChosenVerb(verb)}>
-              {verb}…
-            </Button>
-          ))}
-        </span>
+        <Menu
+          label="Change consent"
+          small
+          look="quiet"
+          items={[
+            ...consentVerbs(record).map((verb) => ({ label: `${verb}…`, needs, run: () => setChosenVerb(verb) })),
+            topics.length > 0 && { label: "Change topics…", needs, run: () => setChangingTopics(true) },
+            offeredTracking !== undefined && {
+              label: offeredTracking ? "Allow tracking…" : "Stop tracking…",
+              needs,
+              run: () => setTrackingChoice(offeredTracking),
+            },
+          ]}
+        >
+          Change
+        </Menu>
       }
     >
       <ul className={style.known}>
@@ -143,7 +159,13 @@ export function CustomerConsent({ record, ...owner }: CustomerRef & { record: Ge
             </div>
           </li>
         ))}
+        <TopicRows topics={topics} consent={consent} />
+        {tracking && offeredTracking !== undefined && <TrackingRow tracking={tracking} />}
       </ul>
+      {isChangingTopics && <ChangeTopicsDialog {...owner} topics={topics} close={() => setChangingTopics(false)} />}
+      {trackingChoice !== undefined && (
+        <TrackingDialog {...owner} agreed={trackingChoice} close={() => setTrackingChoice(undefined)} />
+      )}
       {chosenVerb && <SetConsentDialog {...owner} verb={chosenVerb} close={() => setChosenVerb(undefined)} />}
     </Panel>
   );

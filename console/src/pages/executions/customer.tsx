@@ -3,35 +3,16 @@ import { Suspense, lazy, useCallback, useMemo, useState } from "react";
 import { navigate, type Identifier, Link, type WorkspaceRoute } from "../../routing";
 import { EmptyState, Page, Panel, MutedText, Time, ErrorBox, LoadingSkeleton } from "../../components";
 import { useTitleLookup } from "../../api/journeys/titles";
-import { pluralise } from "../../format/numbers";
 import { shellQuote } from "../../format/shell";
-import {
-  broadcastOfJourney,
-  formOfJourney,
-  senderOfJourney,
-  templateOfJourney,
-  isGeneratedJourney,
-  journeyTitle,
-  humaniseId,
-} from "../../format/states";
-import {
-  type CustomerRun,
-  getCustomer,
-  refreshAll,
-  toStatusKeyword,
-  useApiQuery,
-  useChangeSubscription,
-} from "../../api";
+import { isGeneratedJourney, journeyTitle } from "../../format/states";
+import { type CustomerRun, getCustomer, refreshAll, useApiQuery, useChangeSubscription } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
-import { identifierText } from "../../api/customers/linking";
 import { customerName } from "../../api/customers/customer-name";
 import { AttributesPanel } from "./attributes";
 import { CustomerConsent } from "./consent";
 import { TagsPanel } from "./tags";
-import { TopicsPanel } from "./topics";
-import { CustomerTracking } from "./tracking";
 import style from "./executions.module.css";
-import { IdentifiersPanel } from "./identifiers";
+import { useCanHandlePersonalData, useCustomerMenu } from "./customer-menu";
 import { MembershipsPanel } from "./memberships";
 import { MessagesPanel } from "./messages";
 import { PersonalData } from "./privacy";
@@ -52,16 +33,6 @@ const sortExecutions = (runs: readonly CustomerRun[]) =>
   runs.toSorted(
     (a, b) => Number(a.endedAt !== undefined) - Number(b.endedAt !== undefined) || (a.startedAt < b.startedAt ? 1 : -1),
   );
-
-function describeRunState({ journey, endedAt, outcome, status }: CustomerRun): string {
-  if (endedAt === undefined) return "In progress";
-  if (formOfJourney(journey) !== undefined) return "Submitted";
-  if ((templateOfJourney(journey) ?? senderOfJourney(journey)) !== undefined) return "Requested";
-  // A broadcast's record ends as "sent" even if its email is then skipped.
-  return broadcastOfJourney(journey) === undefined
-    ? humaniseId(outcome || toStatusKeyword(status))
-    : "On the recipient list";
-}
 
 function CustomerDetails({
   place,
@@ -93,6 +64,8 @@ function CustomerDetails({
   const full = inside.length > 0 ? inside.slice(0, MAX_EXPANDED_EXECUTIONS) : journeys.slice(0, 1);
   const rest = executions.filter((execution) => !full.includes(execution));
   const name = (known && customerName(known.attributes)) || customer.value;
+  const rare = useCustomerMenu({ workspace, customer: key, record: known, runs: rest, titleFor });
+  const handlesPersonalData = useCanHandlePersonalData();
   // Each refresh clears the error for a moment, which must not close an open dialog.
   const [wasMissing, setWasMissing] = useState(false);
   if (found.error?.missing && !wasMissing) setWasMissing(true);
@@ -114,16 +87,24 @@ function CustomerDetails({
         ) : (
           <LoadingSkeleton lines={8} />
         )}
-        {wasMissing && <PersonalData workspace={workspace} customer={customer} linked={[]} />}
+        {wasMissing && handlesPersonalData && (
+          <Panel title="Personal data">
+            <PersonalData workspace={workspace} customer={customer} linked={[]} />
+          </Panel>
+        )}
       </Page>
     );
   }
 
   return (
-    <Page title={name} named={name}>
+    <Page title={name} named={name} actions={rare.menu}>
+      {rare.content}
       <AttributesPanel workspace={workspace} customer={key} record={known} entries={read.data?.entries ?? []} />
       <div className={style.two}>
         <div className={style.cards}>
+          <Suspense>
+            <OrdersPanel workspace={workspace} customer={key} />
+          </Suspense>
           {full.map(({ execution }) => (
             <ExecutionCard key={execution} workspace={workspace} id={execution} brief />
           ))}
@@ -141,9 +122,6 @@ function CustomerDetails({
             {known.memberCount > 0 && (
               <MembersPanel workspace={workspace} account={key} memberCount={known.memberCount} />
             )}
-          </Suspense>
-          <Suspense>
-            <OrdersPanel workspace={workspace} customer={key} />
           </Suspense>
           <MessagesPanel workspace={workspace} customer={key} />
           <TimelineView
@@ -165,31 +143,8 @@ function CustomerDetails({
         <div className={style.cards}>
           <Suspense>{known.memberOf.length > 0 && <AccountsPanel workspace={workspace} customer={key} />}</Suspense>
           <CustomerConsent workspace={workspace} customer={key} record={known} />
-          <CustomerTracking workspace={workspace} customer={key} record={known} />
-          <TopicsPanel workspace={workspace} customer={key} record={known} />
           <TagsPanel workspace={workspace} customer={key} tags={known.tags} />
           <MembershipsPanel workspace={workspace} customer={key} memberships={known.audiences} />
-          <IdentifiersPanel workspace={workspace} customer={key} record={known} />
-          {rest.length > 0 && (
-            <Panel title="Other records">
-              <ul className={style.known}>
-                {rest.slice(0, 50).map((run) => (
-                  <li key={run.execution}>
-                    <Link to={{ page: "execution", id: run.execution }}>{titleFor(run)}</Link>
-                    <small>
-                      {describeRunState(run)} · <Time at={run.endedAt ?? run.startedAt} />
-                    </small>
-                  </li>
-                ))}
-              </ul>
-              {rest.length > 50 && <p>{pluralise(rest.length - 50, "more")}</p>}
-            </Panel>
-          )}
-          <PersonalData
-            workspace={workspace}
-            customer={key}
-            linked={known.links.map(({ identifier }) => identifierText(identifier))}
-          />
         </div>
       </div>
     </Page>

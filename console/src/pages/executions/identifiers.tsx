@@ -1,11 +1,11 @@
 // A customer's identifiers, how each was linked, and those that belong to someone else.
 import { useState } from "react";
 import { navigate, type Identifier, Link } from "../../routing";
-import { Button, ConfirmDialog, Panel, Tag, Time, useActorFields } from "../../components";
+import { Button, ConfirmDialog, Tag, Time, useActorFields } from "../../components";
 import { newIdempotencyId } from "../../format/ids";
 import { formatList } from "../../format/numbers";
 import { callWrite, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
-import { identifierText, Linking, useIdentity } from "../../api/customers/linking";
+import { identifierText, Linking } from "../../api/customers/linking";
 import style from "./executions.module.css";
 import { MergeDialog } from "./merge";
 
@@ -62,32 +62,26 @@ function UnlinkDialog({ workspace, customer, link: { identifier }, links, close 
   );
 }
 
-interface IdentifiersPanelProps {
+interface IdentifierListProps {
   workspace: string;
   customer: Identifier;
   record: GetCustomerResponse;
+  /** The names of the identifiers that the workspace links. */
+  linkedNames: readonly string[];
 }
 
-export function IdentifiersPanel({
+export function IdentifierList({
   workspace,
   customer,
   record: { identifiers, links, conflicts },
-}: IdentifiersPanelProps) {
-  const settings = useIdentity(workspace).data?.settings;
+  linkedNames,
+}: IdentifierListProps) {
   const [merging, setMerging] = useState<string>();
   const [unlinking, setUnlinking] = useState<IdentifierLink>();
-  if (!settings?.names.includes(customer.name)) return null;
   const explained = new Set([...links, ...conflicts].map(({ identifier }) => identifierText(identifier)));
   const others = identifiers.slice(1).filter((identifier) => !explained.has(identifierText(identifier)));
   return (
-    <Panel
-      title="Identifiers"
-      beside={
-        <Button needs="executions.override" small look="quiet" onClick={() => setMerging("")}>
-          Merge…
-        </Button>
-      }
-    >
+    <>
       <ul className={style.known} aria-label="Identifiers">
         <li>
           <b>{identifierText(customer)}</b> <Tag tone="quiet">Primary</Tag>
@@ -141,12 +135,15 @@ export function IdentifiersPanel({
         {others.map((identifier) => (
           <li key={identifierText(identifier)}>
             {identifierText(identifier)}
-            <small>
-              {settings.names.includes(identifier.name) ? "Received, but not linked" : "Not used for linking"}
-            </small>
+            <small>{linkedNames.includes(identifier.name) ? "Received, but not linked" : "Not used for linking"}</small>
           </li>
         ))}
       </ul>
+      <p>
+        <Button needs="executions.override" small onClick={() => setMerging("")}>
+          Merge…
+        </Button>
+      </p>
       {merging !== undefined && (
         <MergeDialog workspace={workspace} into={customer} suggested={merging} close={() => setMerging(undefined)} />
       )}
@@ -159,6 +156,6 @@ export function IdentifiersPanel({
           close={() => setUnlinking(undefined)}
         />
       )}
-    </Panel>
+    </>
   );
 }

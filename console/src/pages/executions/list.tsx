@@ -117,8 +117,8 @@ export default function ExecutionsPage({ place }: { place: ExecutionsRoute }) {
 
   return (
     <Page
-      title="Records"
-      named="Records"
+      title="Activity"
+      named="Activity"
       beside={<Explanation />}
       actions={
         <>

@@ -1,7 +1,7 @@
 // A customer's orders, and the totals that audiences and journeys read.
 import { useOrders } from "../../api/analytics/results";
 import type { PurchaseSummary } from "../../api/generated/sojourn/v1/results_pb";
-import { MutedText, Pager, Panel, ReadResult, Table, usePager } from "../../components";
+import { Pager, Panel, ReadResult, Table, usePager } from "../../components";
 import { formatMoney } from "../../format/money";
 import { pluralise } from "../../format/numbers";
 import { orderColumns } from "../../revenue/order-columns";
@@ -26,7 +26,7 @@ export default function OrdersPanel({ workspace, customer }: { workspace: string
 
   const purchases = read.data?.purchases;
   return (
-    <Panel title="Orders" flush beside={purchases && <MutedText>{describePurchases(purchases)}</MutedText>}>
+    <Panel title="Orders" flush beside={purchases && <b>{describePurchases(purchases)}</b>}>
       <ReadResult read={read}>
         {({ orders, nextPageToken, from }) => (
           <>

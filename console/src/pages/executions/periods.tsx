@@ -1,4 +1,4 @@
-// The filters of Records that select a period.
+// The filters of Activity that select a period.
 import { useState } from "react";
 import type { Filter, FilterKey } from "../../routing";
 import { Button } from "../../components";

@@ -18,7 +18,6 @@ import {
   ConfirmDialog,
   ErrorBox,
   Notice,
-  Panel,
   MutedText,
   TextField,
   useActorFields,
@@ -163,9 +162,8 @@ export function PersonalData(props: Props) {
   const exportAgain = () => exporting.run(exporting.input ?? RecordScope.UNSPECIFIED);
   const omitsPossibleMatches = exported?.records.some((record) => isPossibleMatch(record) && !record.covered);
 
-  if (!mayExport && !mayErase) return null;
   return (
-    <Panel title="Personal data">
+    <>
       {exporting.error && <ErrorBox error={exporting.error} again={exportAgain} />}
       <div className={style.buttons}>
         {mayExport && (
@@ -188,6 +186,6 @@ export function PersonalData(props: Props) {
         </div>
       )}
       {erasing && <EraseDialog {...props} close={() => setErasing(false)} />}
-    </Panel>
+    </>
   );
 }

@@ -1,4 +1,4 @@
-// The file that Records saves: every execution that matches the filter.
+// The file that Activity saves: every execution that matches the filter.
 import type { Filter } from "../../routing";
 import { nextDeadline, type Execution, isInProgress, listExecutions, toStatusKeyword } from "../../api";
 import { toApiError } from "../../api/core/errors";

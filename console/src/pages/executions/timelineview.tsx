@@ -45,7 +45,7 @@ import {
   timelineItems,
   type ItemGroup,
 } from "../../api/executions/timeline";
-import { plainTimelineItems } from "../../api/executions/timeline-plain";
+import { isUneventfulTimer, plainTimelineItems } from "../../api/executions/timeline-plain";
 import style from "./executions.module.css";
 
 /** Successive entry limits. Asking for older entries advances to the next one. */
@@ -84,7 +84,7 @@ export function useTimeline(
   const read = useApiQuery(
     ["timeline", key, most],
     async (signal): Promise<Timeline> => {
-      const request = { execution, newestFirst: true, kinds: kindsByFilter[kind] };
+      const request = { execution, newestFirst: true, describeOrders: true, kinds: kindsByFilter[kind] };
       const { items, next } = await collectPages(most, async (pageToken, wanted) => {
         const answer = await call(
           Executions.method.timeline,
@@ -300,7 +300,10 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
   const signalTitles = useSignalTitles(workspace);
   const audienceTitle = useAudienceTitles(workspace);
   const broadcastTitle = useBroadcastTitles(workspace);
-  const shown = (only ? items.filter(only) : items).map((item) => ({
+  // A journey's own timeline keeps them, because they say how it got where it is.
+  const hidesTimers = several && !technical && kind === "all";
+  const wanted = items.filter((item) => (only?.(item) ?? true) && !(hidesTimers && isUneventfulTimer(item)));
+  const shown = wanted.map((item) => ({
     ...item,
     title:
       describeExclusion(item, broadcastTitle) ??

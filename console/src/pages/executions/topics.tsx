@@ -1,18 +1,17 @@
 // The topics that a customer gets, which support staff can change for them.
 import { useState } from "react";
 import type { Identifier } from "../../routing";
-import { Button, Checkbox, ConfirmDialog, Panel, MutedText, Tag, Time, useActorFields } from "../../components";
+import { Checkbox, ConfirmDialog, MutedText, Tag, Time, useActorFields } from "../../components";
 import { callWrite, ConsentState, type GetCustomerResponse, refreshAll, useRead } from "../../api";
 import { describeMissingConsent, Suppressions, type TopicChoice } from "../../api/messaging/suppressions";
 import { FoldedEvidence } from "./consent-evidence";
-import style from "./executions.module.css";
 
 interface CustomerRef {
   workspace: string;
   customer: Identifier;
 }
 
-function ChangeTopicsDialog({
+export function ChangeTopicsDialog({
   topics: current,
   close,
   ...owner
@@ -85,40 +84,32 @@ function TopicState({ choice, hasEffect }: { choice: TopicChoice; hasEffect: boo
   );
 }
 
-export function TopicsPanel({ record: { consent }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
+export function useTopics(owner: CustomerRef): TopicChoice[] {
   const read = useRead(Suppressions.method.getTopics, owner, { every: 15_000 });
-  const [changing, setChanging] = useState(false);
-  const topics = read.data?.topics.filter(({ title }) => title !== "") ?? [];
+  return read.data?.topics.filter(({ title }) => title !== "") ?? [];
+}
+
+export function TopicRows({ topics, consent }: { topics: TopicChoice[]; consent: GetCustomerResponse["consent"] }) {
   if (topics.length === 0) return null;
   const isUnsubscribed = consent?.unsubscribedAt !== undefined && !consent.phoneOnly;
   const isUndecided = describeMissingConsent(consent?.state) !== undefined;
   const hasEffect = !isUnsubscribed && !isUndecided;
   return (
-    <Panel
-      title="Topics"
-      beside={
-        <Button needs="executions.act" small look="quiet" onClick={() => setChanging(true)}>
-          Change topics…
-        </Button>
-      }
-    >
-      <ul className={style.known}>
-        {!hasEffect && (
-          <li>
-            <MutedText>
-              Topics have no effect{" "}
-              {isUndecided ? "until the customer gives consent" : "while the customer is unsubscribed from everything"}.
-            </MutedText>
-          </li>
-        )}
-        {topics.map((choice) => (
-          <li key={choice.topic}>
-            {choice.title} <TopicState choice={choice} hasEffect={hasEffect} />
-            {choice.evidence && <FoldedEvidence summary="Evidence" evidence={choice.evidence} />}
-          </li>
-        ))}
-      </ul>
-      {changing && <ChangeTopicsDialog {...owner} topics={topics} close={() => setChanging(false)} />}
-    </Panel>
+    <>
+      {!hasEffect && (
+        <li>
+          <MutedText>
+            Topics have no effect{" "}
+            {isUndecided ? "until the customer gives consent" : "while the customer is unsubscribed from everything"}.
+          </MutedText>
+        </li>
+      )}
+      {topics.map((choice) => (
+        <li key={choice.topic}>
+          {choice.title} <TopicState choice={choice} hasEffect={hasEffect} />
+          {choice.evidence && <FoldedEvidence summary="Evidence" evidence={choice.evidence} />}
+        </li>
+      ))}
+    </>
   );
 }

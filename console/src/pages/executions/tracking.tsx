@@ -1,11 +1,9 @@
 // Whether a customer's opens and clicks are tracked, and their choice about it.
-import { useState } from "react";
 import type { Identifier } from "../../routing";
-import { Button, ConfirmDialog, Panel, useActorFields } from "../../components";
+import { ConfirmDialog, useActorFields } from "../../components";
 import { callWrite, type GetCustomerResponse, refreshAll } from "../../api";
 import { Suppressions } from "../../api/messaging/suppressions";
-import { EvidenceList } from "./consent-evidence";
-import style from "./executions.module.css";
+import { FoldedEvidence } from "./consent-evidence";
 
 interface CustomerRef {
   workspace: string;
@@ -23,7 +21,12 @@ function describeTracking({ tracked, agreed, enabled }: Tracking): string {
     : "Opens and clicks are not tracked, because they have not agreed.";
 }
 
-function ChoiceDialog({ workspace, customer, agreed, close }: CustomerRef & { agreed: boolean; close: () => void }) {
+export function TrackingDialog({
+  workspace,
+  customer,
+  agreed,
+  close,
+}: CustomerRef & { agreed: boolean; close: () => void }) {
   const who = useActorFields({ why: false, signed: true });
   return (
     <ConfirmDialog
@@ -48,27 +51,15 @@ function ChoiceDialog({ workspace, customer, agreed, close }: CustomerRef & { ag
   );
 }
 
-export function CustomerTracking({ record: { tracking }, ...owner }: CustomerRef & { record: GetCustomerResponse }) {
-  const [choice, setChoice] = useState<boolean>();
-  if (!tracking || (!tracking.enabled && tracking.agreed === undefined)) return null;
-
-  const isAllowed = tracking.agreed ?? tracking.tracked;
-  return (
-    <Panel
-      title="Tracking"
-      beside={
-        <Button needs="executions.act" small look="quiet" onClick={() => setChoice(!isAllowed)}>
-          {isAllowed ? "Stop tracking" : "Allow tracking"}…
-        </Button>
-      }
-    >
-      <ul className={style.known}>
-        <li>
-          {describeTracking(tracking)}
-          {tracking.evidence && <EvidenceList evidence={tracking.evidence} />}
-        </li>
-      </ul>
-      {choice !== undefined && <ChoiceDialog {...owner} agreed={choice} close={() => setChoice(undefined)} />}
-    </Panel>
-  );
+/** The choice that would change whether the customer is tracked; undefined if tracking does not concern them. */
+export function oppositeTrackingChoice(tracking: Tracking | undefined): boolean | undefined {
+  if (!tracking || (!tracking.enabled && tracking.agreed === undefined)) return undefined;
+  return !(tracking.agreed ?? tracking.tracked);
 }
+
+export const TrackingRow = ({ tracking }: { tracking: Tracking }) => (
+  <li>
+    {describeTracking(tracking)}
+    {tracking.evidence && <FoldedEvidence summary="Evidence" evidence={tracking.evidence} />}
+  </li>
+);

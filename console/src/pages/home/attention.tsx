@@ -1,7 +1,7 @@
 // Everything that someone should look into: alerts, incidents, failing endpoints and overdue work.
 import type { ReactNode } from "react";
 import { Link, type Route } from "../../routing";
-import { Icon, Panel, Time, LoadingSkeleton } from "../../components";
+import { Icon, Panel, Time } from "../../components";
 import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
 import { nowMicros } from "../../format/times";
@@ -17,10 +17,8 @@ import {
   useApiQuery,
   useCount,
   useRead,
-  describeHealthyCluster,
 } from "../../api";
 import { alertTitle, alertRoute, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
-import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
 import { useCorrections } from "../../api/journeys/corrections";
 import { useTitleLookup } from "../../api/journeys/titles";
@@ -37,7 +35,7 @@ const formatExecutionCount = (count: CountExecutionsResponse | undefined) =>
 
 interface AttentionIssue {
   key: string;
-  tone: "bad" | "warn" | "good";
+  tone: "bad" | "warn";
   to: Route;
   title: string;
   detail?: ReactNode;
@@ -59,7 +57,7 @@ function countFailuresByEndpoint(executions: readonly Execution[]): Map<string, 
   return counts;
 }
 
-function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | undefined): AttentionIssue[] | undefined {
+function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | undefined): AttentionIssue[] {
   const incidents = useCount(workspace, { incident: ["yes"] }).data;
   const stalled = useCount(workspace, { ...inProgressFilter, stalled: ["yes"] }).data;
   const failed = useApiQuery(
@@ -74,7 +72,6 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
   const alerts = useFiringAlerts(workspace);
   const titles = useTitleLookup(workspace, stalledJourneys(alerts.data?.alerts ?? []));
   const corrections = useCorrections(workspace);
-  if (useCan("cluster.read") && !cluster) return undefined;
   const issues: AttentionIssue[] = (cluster ? clusterProblems(cluster) : []).map(
     ({ text, advice, grave, node, shard }) => ({
       key: text,
@@ -171,19 +168,7 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       detail: "Customers may be waiting on these",
     });
   }
-  // Don't report "No issues" until the counts and alerts have loaded.
-  if (issues.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.error))) return undefined;
-  return issues.length > 0
-    ? issues
-    : [
-        {
-          key: "well",
-          tone: "good",
-          to: { page: "cluster" },
-          title: "No issues",
-          detail: cluster && describeHealthyCluster(cluster),
-        },
-      ];
+  return issues;
 }
 
 export default function AttentionPanel({
@@ -194,15 +179,13 @@ export default function AttentionPanel({
   delivery: EmailDeliveryMode | undefined;
 }) {
   const issues = useAttentionIssues(workspace, delivery);
-  const mayCount = useCan("executions.read");
-  if (!issues && !mayCount) return null;
+  if (issues.length === 0) return null;
   return (
-    <Panel title={issues && issues[0]?.tone !== "good" ? "Needs attention" : "Status"}>
-      {!issues && <LoadingSkeleton lines={2} />}
+    <Panel title="Needs attention">
       <ul className={style.attention}>
-        {issues?.map(({ key, tone, to, title, detail }) => (
+        {issues.map(({ key, tone, to, title, detail }) => (
           <li key={key} data-tone={tone}>
-            <Icon name={tone === "good" ? "check" : "warning"} />
+            <Icon name="warning" />
             <Link to={to} className="plain-link">
               {title}
             </Link>

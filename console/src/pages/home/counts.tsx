@@ -1,9 +1,8 @@
 // Numbers that link to the records that they count.
 import type { ReactNode } from "react";
 import { type Filter, Link, type Route } from "../../routing";
-import { pluralise, formatNumber } from "../../format/numbers";
+import { formatNumber } from "../../format/numbers";
 import { isGeneratedJourney } from "../../format/states";
-import type { JourneyInfo } from "../../api";
 import type { GoalSummary } from "../../api/analytics/goal-periods";
 import style from "./home.module.css";
 
@@ -65,20 +64,18 @@ export function CountLink({ count, what }: { count: LinkedCount | undefined; wha
 
 interface HeadlineMetricProps {
   title: string;
-  count: LinkedCount | undefined;
+  value: ReactNode;
   chart?: ReactNode;
   children: ReactNode;
 }
 
 /** A headline number. */
-export function HeadlineMetric({ title, count, chart, children }: HeadlineMetricProps) {
+export function HeadlineMetric({ title, value, chart, children }: HeadlineMetricProps) {
   return (
     <div className={style.figure}>
       <span>{title}</span>
       <div>
-        <strong>
-          <CountLink count={count} what={title.toLowerCase()} />
-        </strong>
+        <strong>{value}</strong>
         {chart}
       </div>
       <small>{children}</small>
@@ -86,11 +83,7 @@ export function HeadlineMetric({ title, count, chart, children }: HeadlineMetric
   );
 }
 
-export function InProgressMetric({ journeys }: { journeys: readonly JourneyInfo[] }) {
-  const value = journeys.reduce((sum, { active }) => sum + active, 0n);
-  return (
-    <HeadlineMetric title="In progress" count={{ value, to: { page: "executions", filter: inProgressFilter } }}>
-      now, in {pluralise(journeys.filter(({ active }) => active > 0n).length, "journey")}
-    </HeadlineMetric>
-  );
+/** A headline number that links to its records. */
+export function CountMetric({ count, ...props }: Omit<HeadlineMetricProps, "value"> & { count?: LinkedCount }) {
+  return <HeadlineMetric {...props} value={<CountLink count={count} what={props.title.toLowerCase()} />} />;
 }

@@ -1,11 +1,12 @@
-// The last 7, 30 or 90 days: headline numbers, their trend, and emails.
+// A period of days: the journeys' outcomes, their trend, and emails.
+import { useMemo } from "react";
 import { type Column, Notice, Panel, MutedText, LoadingSkeleton } from "../../components";
 import { RelativeChange } from "../../components/change";
 import { AreaChart, LegendKey } from "../../components/chart/areas";
 import { SegmentBar, Sparkline } from "../../components/chart/small";
 import { EntryTrend } from "../../components/journey-cells";
 import { pluralise, formatNumber, formatPercent } from "../../format/numbers";
-import { formatClockTime, formatDate, dayKey, formatDateTime, parseDay, toDate } from "../../format/times";
+import { formatClockTime, formatDate, dayKey, formatDateTime, nowMicros, parseDay, toDate } from "../../format/times";
 import type { JourneyInfo } from "../../api";
 import {
   countedDays,
@@ -15,6 +16,7 @@ import {
   type DailyPeriod,
   importedMessageSummary,
   isPeriodFullyCounted,
+  useDailyCounts,
 } from "../../api/analytics/daily";
 import type { WithGoals } from "../../api/analytics/goal-periods";
 import { trackedCount } from "../../api/messaging/tracking";
@@ -22,24 +24,31 @@ import {
   type LinkedCount,
   journeyFilterForCount,
   CountLink,
-  HeadlineMetric,
-  InProgressMetric,
+  CountMetric,
   recordsForMeasure,
   routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
-import { type HomeRevenue, RevenueMetric } from "./revenue";
+import type { DayRange, PeriodWords } from "./period";
 
 const measures = [
   { measure: "entered", name: "Entered", colour: "var(--in-progress)" },
-  { measure: "exited", name: "Exited", colour: "var(--lost)" },
   { measure: "converted", name: "Converted", colour: "var(--converted)" },
 ] as const;
 
-/** Exits are not charted, because their line would obscure entries and conversions. */
-const chartedMeasures = measures.filter(({ measure }) => measure !== "exited");
-
 type Measure = (typeof measures)[number]["measure"];
+
+/** The counts of `range`. If `precededByEarlier` is given, they are compared with the days before that instead. */
+export function useDays(workspace: string, range: DayRange | undefined, precededByEarlier: DayRange | undefined) {
+  const read = useDailyCounts(workspace, range);
+  const earlier = useDailyCounts(workspace, precededByEarlier);
+  const needsEarlier = precededByEarlier !== undefined;
+  return useMemo(() => {
+    if (!needsEarlier) return read;
+    if (!earlier.data) return earlier;
+    return { ...read, data: read.data && { ...read.data, previous: earlier.data.previous } };
+  }, [read, earlier, needsEarlier]);
+}
 
 /** Whether a boundary is at local midnight. The server counts by UTC hour, so it never is in zones such as India's. */
 const isMidnight = (at: bigint) => parseDay(dayKey(at))?.getTime() === toDate(at).getTime();
@@ -77,49 +86,39 @@ export function daysLabel(all: DailyCountsResponse | undefined): string | undefi
 
 interface DayMetricsProps {
   all: WithGoals<DailyCountsResponse> | undefined;
-  journeys: readonly JourneyInfo[];
-  revenue: HomeRevenue | undefined;
+  words: PeriodWords;
 }
 
-export function DayMetrics({ all, journeys, revenue }: DayMetricsProps) {
-  return (
-    <>
-      <div className={style.figures}>
-        <InProgressMetric journeys={journeys} />
-        {measures.map(({ measure, name, colour }) => (
-          <HeadlineMetric
-            key={measure}
-            title={name}
-            count={all && linkedPeriodCount(all, all.current, measure)}
-            chart={all && <Sparkline values={dailySeries(all, measure)} colour={colour} />}
-          >
-            {all && isPeriodFullyCounted(all, all.previous) && (measure !== "converted" || all.goals) && (
-              <>
-                <RelativeChange
-                  now={periodCount(all.current, measure)}
-                  before={periodCount(all.previous, measure)}
-                  neutral={measure === "exited"}
-                />
-                vs{" "}
-                <CountLink
-                  count={linkedPeriodCount(all, all.previous, measure)}
-                  what={`${measure} in the period before`}
-                />{" "}
-                in the previous {all.days.length} days
-              </>
-            )}
-          </HeadlineMetric>
-        ))}
-        <RevenueMetric revenue={revenue} />
-      </div>
-      {all && !isPeriodFullyCounted(all, all.current) && (
-        <Notice tone="warn">
-          {all.missingShards.length > 0
-            ? `These numbers are incomplete because ${pluralise(all.missingShards.length, "shard is", "shards are")} unavailable.`
-            : `Daily counts start on ${formatDateTime(all.completeSince)}, when the cluster was upgraded. “This week” also covers earlier activity.`}
-        </Notice>
+export const DayMetrics = ({ all, words }: DayMetricsProps) =>
+  measures.map(({ measure, name, colour }) => (
+    <CountMetric
+      key={measure}
+      title={name}
+      count={all && linkedPeriodCount(all, all.current, measure)}
+      chart={all && <Sparkline values={dailySeries(all, measure)} colour={colour} />}
+    >
+      {all && isPeriodFullyCounted(all, all.previous) && (measure !== "converted" || all.goals) && (
+        <>
+          <RelativeChange now={periodCount(all.current, measure)} before={periodCount(all.previous, measure)} />
+          vs{" "}
+          <CountLink
+            count={linkedPeriodCount(all, all.previous, measure)}
+            what={`${measure} in the period before`}
+          />{" "}
+          {words.before}
+        </>
       )}
-    </>
+    </CountMetric>
+  ));
+
+export function MissingCountsNotice({ missingShards, since }: { missingShards: number; since?: bigint }) {
+  if (missingShards === 0 && since === undefined) return null;
+  return (
+    <Notice tone="warn">
+      {missingShards > 0
+        ? `These numbers are incomplete because ${pluralise(missingShards, "shard is", "shards are")} unavailable.`
+        : `Daily counts start on ${formatDateTime(since ?? 0n)}, when the cluster was upgraded. “This week” also covers earlier activity.`}
+    </Notice>
   );
 }
 
@@ -131,7 +130,7 @@ export function DayTrend({ all }: { all: DailyCountsResponse | undefined }) {
       flush
       beside={
         <span className={style.keys}>
-          {chartedMeasures.map(({ name, colour }) => (
+          {measures.map(({ name, colour }) => (
             <LegendKey key={name} colour={colour}>
               {name}
             </LegendKey>
@@ -142,12 +141,12 @@ export function DayTrend({ all }: { all: DailyCountsResponse | undefined }) {
       {!all && <LoadingSkeleton lines={8} />}
       {all && (
         <AreaChart
-          label={`Entries and conversions on each of the last ${pluralise(days.length, "day")}`}
+          label={`Entries and conversions on each of ${pluralise(days.length, "day")}`}
           places={days.map(({ from }) => formatDate(from))}
-          series={chartedMeasures.map(({ measure, name }) => ({ name, values: dailySeries(all, measure) }))}
-          colours={chartedMeasures.map(({ colour }) => colour)}
+          series={measures.map(({ measure, name }) => ({ name, values: dailySeries(all, measure) }))}
+          colours={measures.map(({ colour }) => colour)}
           words={formatNumber}
-          partial={days.map((day, at) => at === days.length - 1 || !isPeriodFullyCounted(all, day))}
+          partial={days.map((day) => day.to > nowMicros() || !isPeriodFullyCounted(all, day))}
         />
       )}
     </Panel>
@@ -160,7 +159,7 @@ const emailMeasures = [
   ["clicked", "Clicked"],
 ] as const;
 
-export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
+export function EmailMetrics({ all, words }: { all: DailyCountsResponse; words: PeriodWords }) {
   const sent = periodCount(all.current, "sent");
   const sentUntracked = periodCount(all.current, "sentUntracked");
   const tracked = trackedCount({ sent, sentUntracked });
@@ -169,10 +168,7 @@ export function EmailMetrics({ all }: { all: DailyCountsResponse }) {
   const sentBefore = all.days.some((day) => since !== undefined && day.to <= since && periodCount(day, "sent") > 0n);
   const startsLate = since !== undefined && since > (all.current?.from ?? 0n) && !sentBefore;
   return (
-    <Panel
-      title="Emails"
-      beside={<MutedText>{startsLate ? `Since ${formatDateTime(since)}` : `Last ${all.days.length} days`}</MutedText>}
-    >
+    <Panel title="Emails" beside={<MutedText>{startsLate ? `Since ${formatDateTime(since)}` : words.title}</MutedText>}>
       <dl className={style.emails}>
         {emailMeasures.map(([measure, name]) => {
           const count = periodCount(all.current, measure);

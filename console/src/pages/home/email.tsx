@@ -79,7 +79,7 @@ export function EmailPanel({ delivery }: { delivery: EmailDeliveryMode }) {
               Test mode
             </Tag>
             <span>Email is collected instead of delivered.</span>
-            <Link to={{ page: "inbox" }}>View messages</Link>
+            <Link to={{ page: "inbox" }}>View test emails</Link>
           </>
         ) : (
           <>

@@ -1,14 +1,15 @@
-// The overview: how the journeys are doing, and anything that needs attention.
+// The overview: what email earned, how the journeys are doing, and anything that needs attention.
 import { lazy, Suspense } from "react";
-import { navigate, type HomePeriod, Link, type Route, type WorkspaceRoute } from "../../routing";
+import { homePeriods, navigate, type HomePeriod, Link, type Route, type WorkspaceRoute } from "../../routing";
 import {
-  ChoiceGroup,
   type Column,
   EmptyState,
   ErrorBox,
   Explanation,
+  LoadingSkeleton,
   Page,
   Panel,
+  Picker,
   MutedText,
   ReadResult,
   Table,
@@ -16,22 +17,21 @@ import {
 } from "../../components";
 import { ConversionRate } from "../../components/journey-cells";
 import { ResultsStatus } from "../../revenue/status";
-import { CurrentStages } from "../../steps/stage-bar";
-import { formatNumber } from "../../format/numbers";
 import { journeyTitle } from "../../format/states";
-import { type JourneyInfo, Journeys, JourneyState, type JourneyReports, useRead, useReports } from "../../api";
+import { type JourneyInfo, Journeys, JourneyState, useRead, useReports } from "../../api";
 import { useCan } from "../../api/access/can";
-import { useDailyCounts } from "../../api/analytics/daily";
-import { useDaysWithGoals, useWeeksWithGoals } from "../../api/analytics/goal-periods";
+import { isPeriodFullyCounted, periodCount } from "../../api/analytics/daily";
 import { type SuccessRate, useSuccessRates } from "../../api/analytics/goals";
 import { amountsOf } from "../../api/analytics/results";
 import { useIsSample } from "../../api/journeys/sample";
-import { inProgressFilter } from "./counts";
-import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics } from "./days";
+import { dayColumns, DayMetrics, daysLabel, DayTrend, EmailMetrics, MissingCountsNotice } from "./days";
 import { EmailPanel, useEmailDeliveryMode } from "./email";
 import style from "./home.module.css";
-import { GoalProblems, revenueColumns, useHomeRevenue, withEarnersFirst } from "./revenue";
-import { COMPARISON_LABEL, useWeeklyCounts, weekColumns, WeekMetrics, weekLabel } from "./week";
+import { periodWords } from "./period";
+import { GoalProblems, RevenueMetric, SalesShareMetric } from "./revenue";
+import { hasSubscribers, SubscriberMetrics } from "./subscribers";
+import { useFigures, type Figures } from "./use-figures";
+import { COMPARISON_LABEL, weekColumns, WeekMetrics, weekLabel } from "./week";
 
 // Loaded lazily, so that these panels don't delay the first render.
 const AttentionPanel = lazy(() => import("./attention"));
@@ -40,13 +40,6 @@ const PathsThisWeek = lazy(() => import("./week-paths"));
 const PurchaseQuestion = lazy(() => import("../../revenue/purchase-question"));
 const RevenuePanel = lazy(() => import("./revenue-panel"));
 const WeeklyTrend = lazy(() => import("./trend"));
-
-const periodOptions = [
-  ["week", "This week"],
-  ["7d", "7 days"],
-  ["30d", "30 days"],
-  ["90d", "90 days"],
-] as const satisfies readonly (readonly [HomePeriod, string])[];
 
 const stateLabels: Partial<Record<JourneyState, string>> = {
   [JourneyState.HELD]: "paused",
@@ -62,7 +55,6 @@ const routeOfRate = (name: string, { measure }: SuccessRate): Route =>
 
 const journeyColumns = (
   ofPeriod: Column<JourneyInfo>[],
-  reports: JourneyReports,
   rateOf: (journey: JourneyInfo) => SuccessRate | undefined,
 ): Column<JourneyInfo>[] => [
   {
@@ -80,22 +72,6 @@ const journeyColumns = (
       </span>
     ),
   },
-  {
-    key: "inside",
-    title: "In progress",
-    number: true,
-    render: ({ name, active }) => (
-      <Link to={{ page: "executions", filter: { journey: [name], ...inProgressFilter } }}>{formatNumber(active)}</Link>
-    ),
-  },
-  {
-    key: "stages",
-    title: "Current stages",
-    render: ({ name }) => {
-      const report = reports.get(name);
-      return report && <CurrentStages journey={name} stages={report.stages} />;
-    },
-  },
   ...ofPeriod,
   {
     key: "rate",
@@ -109,6 +85,61 @@ const journeyColumns = (
   },
 ];
 
+/** A workspace that sells leads with money, and any other with its journeys' outcomes. */
+function Headlines({ workspace, figures }: { workspace: string; figures: Figures }) {
+  const { words, byWeek, daily, weeks, counts, results, revenue, subscribers } = figures;
+  const isUndecided = useCan("reports.read") && !results.data && !results.error && !counts.error;
+  if (isUndecided) return <LoadingSkeleton lines={3} />;
+
+  const outcomes = byWeek ? (
+    <WeekMetrics workspace={workspace} all={weeks.data} />
+  ) : (
+    <DayMetrics all={daily.data} words={words} />
+  );
+  return (
+    <div className={style.figures}>
+      {revenue ? (
+        <>
+          <RevenueMetric revenue={revenue} />
+          <SalesShareMetric revenue={revenue} />
+        </>
+      ) : (
+        outcomes
+      )}
+      {(revenue || hasSubscribers(subscribers.data)) && <SubscriberMetrics read={subscribers} words={words} />}
+    </div>
+  );
+}
+
+/** Says why any of the figures are missing or too low. */
+function FigureProblems({ figures: { byWeek, daily, counts, results } }: { figures: Figures }) {
+  const seesReports = useCan("reports.read");
+  const days = byWeek ? undefined : daily.data;
+  return (
+    <>
+      {!counts.data && counts.error && <ErrorBox error={counts.error} again={counts.again} />}
+      <MissingCountsNotice
+        missingShards={counts.data?.missingShards.length ?? 0}
+        since={days && !isPeriodFullyCounted(days, days.current) ? days.completeSince : undefined}
+      />
+      <ResultsStatus results={results.data} />
+      {seesReports && !results.data && results.error && (
+        <ErrorBox error={{ ...results.error, title: "The revenue could not be loaded" }} again={results.again} />
+      )}
+      {counts.isCountingGoals && results.data && !results.data.progress && (
+        <MutedText>Conversions appear once a new or changed goal has been counted.</MutedText>
+      )}
+      <GoalProblems goals={counts.data?.goals} error={counts.goalError} />
+    </>
+  );
+}
+
+/** Weeks need the permission to see records, and the other periods that to see reports. */
+function choosePeriod(wanted: HomePeriod | undefined, seesReports: boolean, seesRecords: boolean): HomePeriod {
+  if (seesRecords && !seesReports) return "week";
+  return wanted === undefined || (wanted === "week" && !seesRecords) ? "30d" : wanted;
+}
+
 export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { page: "home" }> }) {
   const { workspace } = place;
   const read = useRead(Journeys.method.list, { workspace });
@@ -118,30 +149,25 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
     journeys.map((journey) => journey.name),
   );
   const rateOf = useSuccessRates(workspace, journeys, reports);
+  const isSample = useIsSample(workspace);
+  const delivery = useEmailDeliveryMode(workspace, journeys);
+
   const seesJourneys = useCan("journeys.read");
   const seesReports = useCan("reports.read");
   const seesRecords = useCan("executions.read");
-  const chosen = place.period ?? "30d";
-  const dayCount = chosen === "week" ? 30 : Number.parseInt(chosen);
-  const daily = useDaysWithGoals(workspace, useDailyCounts(workspace, dayCount, chosen !== "week"));
-  const byWeek = seesRecords && (chosen === "week" || (!seesReports && place.period === undefined));
+  const period = choosePeriod(place.period, seesReports, seesRecords);
+  const figures = useFigures(workspace, period);
+  const { words, byWeek, daily, weeks, results, revenue } = figures;
   const byDay = seesReports && !byWeek;
-  const weeks = useWeeksWithGoals(workspace, useWeeklyCounts(workspace, byWeek));
-  const counts = byWeek ? weeks : daily;
-  const { read: results, revenue } = useHomeRevenue(workspace, byWeek ? undefined : dayCount, weeks.data);
-  const countsNoPurchases = results.data?.countsPurchases === false && !results.data.progress;
-  const isSample = useIsSample(workspace);
-  const delivery = useEmailDeliveryMode(workspace, journeys);
+
   const isUnused = ({ name, active }: JourneyInfo) => active === 0n && reports.get(name)?.started === 0n;
   const isNew = read.data !== undefined && journeys.every(isUnused);
-  const hasNumbers = journeys.length > 0 && !isNew;
-  const attention = (
-    <Suspense>
-      <AttentionPanel workspace={workspace} delivery={delivery} />
-    </Suspense>
-  );
-  const periodColumns = byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [];
-  const columns = journeyColumns([...periodColumns, ...revenueColumns(revenue)], reports, rateOf);
+  const hasOrders = [revenue?.current, revenue?.previous].some((one) => amountsOf(one?.revenue, "total").length > 0);
+  // A shop may send only newsletters, and so have no journey.
+  const isActive = hasOrders || periodCount(daily.data?.current, "sent") > 0n || place.period !== undefined;
+  const hasNumbers = (byWeek || byDay) && ((journeys.length > 0 && !isNew) || isActive);
+  const countsNoPurchases = results.data?.countsPurchases === false && !results.data.progress;
+  const columns = journeyColumns(byWeek ? weekColumns(weeks.data) : byDay ? dayColumns(daily.data) : [], rateOf);
 
   return (
     <Page
@@ -158,11 +184,13 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
       actions={
         hasNumbers &&
         seesReports && (
-          <ChoiceGroup
+          <Picker
             label="Period"
-            value={byWeek ? "week" : chosen}
-            options={periodOptions.filter(([period]) => seesRecords || period !== "week")}
-            choose={(period) => navigate({ ...place, period }, true)}
+            value={period}
+            options={homePeriods
+              .filter((value) => seesRecords || value !== "week")
+              .map((value) => ({ value, label: periodWords[value].title }))}
+            choose={(next) => navigate({ ...place, period: next }, true)}
           />
         )
       }
@@ -178,31 +206,15 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
         </Suspense>
       )}
       <Suspense>{countsNoPurchases && journeys.length > 0 && <PurchaseQuestion workspace={workspace} />}</Suspense>
-      {hasNumbers && byWeek && (
-        <WeekMetrics workspace={workspace} all={weeks.data} journeys={journeys} revenue={revenue} />
-      )}
-      {hasNumbers && byDay && <DayMetrics all={daily.data} journeys={journeys} revenue={revenue} />}
-      {hasNumbers && (byWeek || byDay) && !counts.data && counts.error && (
-        <ErrorBox error={counts.error} again={counts.again} />
-      )}
-      {hasNumbers && <ResultsStatus results={results.data} />}
-      {hasNumbers && seesReports && !results.data && results.error && (
-        <ErrorBox error={{ ...results.error, title: "The revenue could not be loaded" }} again={results.again} />
-      )}
-      {hasNumbers && counts.isCountingGoals && results.data && !results.data.progress && (
-        <MutedText>Conversions appear once a new or changed goal has been counted.</MutedText>
-      )}
-      {hasNumbers && <GoalProblems goals={counts.data?.goals} error={counts.goalError} />}
-      {hasNumbers && byDay ? (
+      {hasNumbers && <Headlines workspace={workspace} figures={figures} />}
+      {hasNumbers && <FigureProblems figures={figures} />}
+      <Suspense>{(read.data ?? read.error) && <AttentionPanel workspace={workspace} delivery={delivery} />}</Suspense>
+      <Suspense>{revenue && hasOrders && <RevenuePanel workspace={workspace} revenue={revenue} />}</Suspense>
+      {hasNumbers && byDay && (
         <div className={style.overview}>
           <DayTrend all={daily.data} />
-          <div>
-            {daily.data && <EmailMetrics all={daily.data} />}
-            {attention}
-          </div>
+          {daily.data && <EmailMetrics all={daily.data} words={words} />}
         </div>
-      ) : (
-        (read.data ?? read.error) && attention
       )}
       {seesJourneys && !(read.data && journeys.length === 0) && (
         <Panel title="Journeys" flush beside={byWeek && <MutedText>{COMPARISON_LABEL}</MutedText>}>
@@ -210,19 +222,14 @@ export default function HomePage({ place }: { place: Extract<WorkspaceRoute, { p
             {() => (
               <Table
                 caption="Journeys"
-                columns={columns.filter(({ key }) => seesReports || (key !== "stages" && key !== "rate"))}
-                rows={withEarnersFirst(journeys, revenue)}
+                columns={columns.filter(({ key }) => seesReports || key !== "rate")}
+                rows={journeys}
                 keyOf={(journey) => journey.name}
               />
             )}
           </ReadResult>
         </Panel>
       )}
-      <Suspense>
-        {revenue && amountsOf(revenue.current.revenue, "total").length > 0 && (
-          <RevenuePanel workspace={workspace} revenue={revenue} />
-        )}
-      </Suspense>
       {byWeek && weeks.data && (
         <Suspense>
           <PathsThisWeek workspace={workspace} all={weeks.data} />

@@ -1,22 +1,22 @@
 // What emails earned in Home's period.
-import { type Column, ErrorBox, Notice } from "../../components";
+import { ErrorBox, Notice } from "../../components";
 import type { ApiError } from "../../format/api-error";
 import { formatMoney } from "../../format/money";
-import { journeyTitle, toSentence } from "../../format/states";
+import { formatPercent } from "../../format/numbers";
+import { toSentence } from "../../format/states";
 import { zoneName } from "../../format/times";
-import type { JourneyInfo } from "../../api";
 import type { GoalSummary } from "../../api/analytics/goal-periods";
 import { amountsOf, hasRevenue, ifComplete, type ResultsPeriod, spanOf, useResults } from "../../api/analytics/results";
-import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
   AmountLink,
   CurrencyAmount,
   type EarlierRevenue,
-  RevenueCell,
   RevenueComparison,
   SentOnlyNote,
 } from "../../revenue/amounts";
+import { HeadlineMetric } from "./counts";
 import style from "./home.module.css";
+import type { PeriodWords } from "./period";
 
 /** The most characters that fit in a headline at its usual size. */
 const MAX_HEADLINE_LENGTH = 9;
@@ -25,36 +25,38 @@ export interface HomeRevenue {
   /** Such as "Last 30 days". */
   title: string;
   current: ResultsPeriod;
+  /** Absent, like `earlier`, if its sums are no longer kept. */
+  previous: ResultsPeriod | undefined;
   earlier: EarlierRevenue | undefined;
   mainCurrency: string;
 }
 
-/** The last `days`, or else the latest of `weeks` once they have loaded. */
-export function useHomeRevenue(workspace: string, days: number | undefined, weeks: CountByWeekResponse | undefined) {
-  const weekSpans = [weeks?.weeks.at(-1), weeks?.previousToDate].filter((week) => week !== undefined);
-  const isByWeek = days === undefined;
-  const request = isByWeek
-    ? { workspace, periods: weekSpans.map(({ from, to }) => ({ from, to })) }
-    : { workspace, days, timeZone: zoneName() };
-  const read = useResults(request, !isByWeek || weekSpans.length > 0);
+/** The last `days`, or else the two `periods` once they are known. */
+export function useHomeRevenue(
+  workspace: string,
+  days: number | undefined,
+  periods: { from: bigint; to: bigint }[],
+  words: PeriodWords,
+) {
+  const request = days === undefined ? { workspace, periods } : { workspace, days, timeZone: zoneName() };
+  const read = useResults(request, days !== undefined || periods.length > 0);
 
   const results = read.data;
   if (!hasRevenue(results)) return { read };
-  const [current, previous] = isByWeek ? results.periods : [results.current, results.previous];
-  const before = ifComplete(results, previous);
-  const when = isByWeek ? "by this time last week" : `in the previous ${days} days`;
+  const [current, before] = days === undefined ? results.periods : [results.current, results.previous];
+  const previous = ifComplete(results, before);
   const revenue: HomeRevenue | undefined = current && {
-    title: isByWeek ? "This week" : `Last ${days} days`,
+    title: words.title,
     current,
-    earlier: before && { revenue: before.revenue, selection: { period: spanOf(before) }, when },
+    previous,
+    earlier: previous && { revenue: previous.revenue, selection: { period: spanOf(previous) }, when: words.before },
     mainCurrency: results.mainCurrency,
   };
   return { read, revenue };
 }
 
 /** Shows the first currency as the headline, and the others below it. */
-export function RevenueMetric({ revenue }: { revenue: HomeRevenue | undefined }) {
-  if (!revenue) return null;
+export function RevenueMetric({ revenue }: { revenue: HomeRevenue }) {
   const { current, earlier, mainCurrency } = revenue;
   const [first = { amount: 0, currency: mainCurrency, orders: 0n }, ...others] = amountsOf(current.revenue, "credited");
   const selection = { period: spanOf(current) };
@@ -83,24 +85,35 @@ export function RevenueMetric({ revenue }: { revenue: HomeRevenue | undefined })
   );
 }
 
-export function revenueColumns(revenue: HomeRevenue | undefined): Column<JourneyInfo>[] {
-  if (!revenue) return [];
-  const { current } = revenue;
-  const render = (journey: JourneyInfo) => (
-    <RevenueCell
-      revenue={current.journeys[journey.name]?.revenue}
-      selection={{ journey: journey.name, period: spanOf(current) }}
-      what={`from ${journeyTitle(journey)}`}
-    />
-  );
-  return [{ key: "revenue", title: "Revenue", number: true, render }];
-}
+/** Currencies are never added, so this is the share in the currency of the headline. */
+export function SalesShareMetric({ revenue: { current, earlier } }: { revenue: HomeRevenue }) {
+  const [{ currency } = { currency: "" }] = [
+    ...amountsOf(current.revenue, "credited"),
+    ...amountsOf(current.revenue, "total"),
+  ];
+  const shareOf = (revenue: EarlierRevenue["revenue"]) => {
+    const { credited, total } = revenue?.find((one) => one.currency === currency) ?? {};
+    return total?.amount ? formatPercent(credited?.amount ?? 0, total.amount) : undefined;
+  };
 
-/** Moves the journeys with revenue to the front, and otherwise keeps the order. */
-export function withEarnersFirst(journeys: JourneyInfo[], revenue: HomeRevenue | undefined): JourneyInfo[] {
-  const hasEarned = ({ name }: JourneyInfo) =>
-    amountsOf(revenue?.current.journeys[name]?.revenue, "credited").length > 0;
-  return journeys.toSorted((a, b) => Number(hasEarned(b)) - Number(hasEarned(a)));
+  const sales = amountsOf(current.revenue, "total").filter((amount) => amount.currency === currency);
+  const before = shareOf(earlier?.revenue);
+  return (
+    <HeadlineMetric title="Share of sales" value={shareOf(current.revenue) ?? "–"}>
+      {sales.length === 0 ? (
+        "No paid orders"
+      ) : (
+        <>
+          of <AmountLink amounts={sales} selection={{ period: spanOf(current), currency }} what="in sales" /> in sales
+        </>
+      )}
+      {before && (
+        <div>
+          vs {before} {earlier?.when}
+        </div>
+      )}
+    </HeadlineMetric>
+  );
 }
 
 /** Says why the conversions may be too low. */

@@ -1,7 +1,6 @@
 // This week's numbers. Each links to the list of the records that it counts.
-import { type Column, Notice } from "../../components";
+import type { Column } from "../../components";
 import { RelativeChange } from "../../components/change";
-import { pluralise } from "../../format/numbers";
 import { formatDate, dayKey, toDate, zoneName } from "../../format/times";
 import { call, Executions, type JourneyInfo, useApiQuery, useCount } from "../../api";
 import { journeyTotal } from "../../api/analytics/daily";
@@ -11,15 +10,13 @@ import {
   type LinkedCount,
   journeyFilterForCount,
   CountLink,
-  HeadlineMetric,
-  InProgressMetric,
+  CountMetric,
   inProgressFilter,
   type Measure,
   recordsForMeasure,
   routeOfGoalCount,
 } from "./counts";
 import style from "./home.module.css";
-import { type HomeRevenue, RevenueMetric } from "./revenue";
 
 export function useWeeklyCounts(workspace: string, when: boolean) {
   const timeZone = zoneName();
@@ -111,14 +108,13 @@ export function weekLabel(all: CountByWeekResponse | undefined): string | undefi
   return week && `This week is ${formatDate(week.from)} to ${formatDate(week.to - 1n)} (${all?.timeZone})`;
 }
 
-interface WeekMetricsProps {
+export function WeekMetrics({
+  workspace,
+  all,
+}: {
   workspace: string;
   all: WithGoals<CountByWeekResponse> | undefined;
-  journeys: readonly JourneyInfo[];
-  revenue: HomeRevenue | undefined;
-}
-
-export function WeekMetrics({ workspace, all, journeys, revenue }: WeekMetricsProps) {
+}) {
   const filter = { ...inProgressFilter, overdue: ["yes"] };
   const late = useCount(workspace, filter).data;
   const overdue: LinkedCount | undefined = late && {
@@ -129,35 +125,24 @@ export function WeekMetrics({ workspace, all, journeys, revenue }: WeekMetricsPr
   const renderComparison = (measure: Measure, title: string) => {
     const pair = weekComparisonOf(all, measure);
     return (
-      <HeadlineMetric title={`${title} this week`} count={pair?.now}>
+      <CountMetric title={`${title} this week`} count={pair?.now}>
         {pair && (
           <>
-            <VersusLastWeek pair={pair} what={measure} neutral={measure === "exited"} /> by this time last week
+            <VersusLastWeek pair={pair} what={measure} neutral={false} /> by this time last week
           </>
         )}
-      </HeadlineMetric>
+      </CountMetric>
     );
   };
   return (
     <>
-      <div className={style.figures}>
-        <InProgressMetric journeys={journeys} />
-        {renderComparison("entered", "Entered")}
-        {renderComparison("exited", "Exited")}
-        {renderComparison("converted", "Converted")}
-        <RevenueMetric revenue={revenue} />
-        <HeadlineMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
-          <CountLink count={overdue} what="overdue" /> overdue,{" "}
-          <CountLink count={all?.nextWeek && linkedPeriodCount(all, all.nextWeek, "due")} what="deadlines next week" />{" "}
-          next week
-        </HeadlineMetric>
-      </div>
-      {all && all.missingShards.length > 0 && (
-        <Notice tone="warn">
-          These numbers are incomplete because {pluralise(all.missingShards.length, "shard is", "shards are")}{" "}
-          unavailable.
-        </Notice>
-      )}
+      {renderComparison("entered", "Entered")}
+      {renderComparison("converted", "Converted")}
+      <CountMetric title="Deadlines this week" count={weekComparisonOf(all, "due")?.now}>
+        <CountLink count={overdue} what="overdue" /> overdue,{" "}
+        <CountLink count={all?.nextWeek && linkedPeriodCount(all, all.nextWeek, "due")} what="deadlines next week" />{" "}
+        next week
+      </CountMetric>
     </>
   );
 }
@@ -168,12 +153,6 @@ export const weekColumns = (all: CountByWeekResponse | undefined): Column<Journe
     title: "Entered this week",
     number: true,
     render: ({ name }) => <WeekCell pair={weekComparisonOf(all, "entered", name)} what={`entered ${name}`} />,
-  },
-  {
-    key: "exited",
-    title: "Exited this week",
-    number: true,
-    render: ({ name }) => <WeekCell pair={weekComparisonOf(all, "exited", name)} what={`exited ${name}`} neutral />,
   },
   {
     key: "due",

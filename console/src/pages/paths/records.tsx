@@ -1,4 +1,4 @@
-// The paths behind a number on Home or in Analytics, as a list in Records.
+// The paths behind a number on Home or in Analytics, as a list in Activity.
 import { useMemo } from "react";
 import { navigate, Link, type PathsRoute, type WorkspaceRoute } from "../../routing";
 import { usePathReports } from "../../api/analytics/paths";
@@ -22,8 +22,8 @@ export default function PathRecordsPage({ place: route }: { place: Extract<Works
     navigate({ ...route, ...next, page: "records" }, replace);
   return (
     <Page
-      title="Records"
-      named="Records"
+      title="Activity"
+      named="Activity"
       beside={<Explanation />}
       actions={
         <>

@@ -1,4 +1,4 @@
-// The data source of Path Finder and of the paths in Records.
+// The data source of Path Finder and of the paths in Activity.
 import { navigate, type PathsRoute, type WorkspaceRoute } from "../../routing";
 import { Picker } from "../../components";
 import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";

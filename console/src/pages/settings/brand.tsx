@@ -182,7 +182,7 @@ function BrandForm({ workspace }: { workspace: Workspace }) {
             <TextField
               label="Reply to"
               type="email"
-              hint="For journeys to notice replies, connect your provider’s replies under Signals → Integrations."
+              hint="For journeys to notice replies, connect your provider’s replies under Settings → Connections."
               {...field("replyTo")}
             />
           </div>

@@ -69,8 +69,7 @@ export function copy(user: User, what: string): Promise<string> {
 /** Goes from any page through the application's dialog to the connection's page. */
 export async function connect(user: User, title: string, fill?: (dialog: Locator) => Promise<void>) {
   const { page } = user;
-  const isInSignals = /\/(integrations|signals|hooks)$/.test(new URL(page.url()).pathname);
-  await user.navigateTo(...(isInSignals ? [] : ["Signals"]), "Integrations");
+  await user.openSettings("Connections");
   await user.click(button(page, `Connect ${title}…`));
 
   const dialog = page.getByRole("dialog");

@@ -70,11 +70,22 @@ function expectSums(amounts: Locator, sales: readonly Sale[], message: string) {
 
 const amountsIn = (row: Locator, column: string) => row.locator(`td[data-label="${column}"]`).getByRole("button");
 
+/** Adds up amounts as they are shown, for each currency's symbol. */
+function addShown(texts: readonly string[]): Record<string, string> {
+  const sums: Record<string, string> = {};
+  for (const text of texts.flatMap((one) => one.split(" and "))) {
+    const symbol = text.replaceAll(/[\d,.]/g, "");
+    sums[symbol] = (Number(sums[symbol] ?? 0) + Number(text.replaceAll(/[^\d.]/g, ""))).toFixed(2);
+  }
+  return sums;
+}
+
+/** Checks the total of the rows for each reason for credit. */
 async function expectColumns(rows: Locator, sales: readonly CreditedSale[], message: string) {
-  await expectSums(amountsIn(rows, "Revenue"), sales, message);
   for (const column of ["After a click or open", "Recovered", "After sending only"]) {
     const inColumn = sales.filter((sale) => sale.column === column);
-    await expectSums(amountsIn(rows, column), inColumn, `${message}, ${column}`);
+    const shown = async () => addShown(await amountsIn(rows, column).allInnerTexts());
+    await expect.poll(shown, { message: `${message}, ${column}` }).toEqual(addShown(sumsOf(inColumn)));
   }
 }
 
@@ -106,13 +117,12 @@ async function expectHome(business: Business, paid: readonly CreditedSale[], jou
   await expectSums(headline.getByRole("button", { name: /from emails$/ }), credited, "Home's headline");
   await expectSums(user.button(/from all orders$/), sales, "all orders");
   await expectSums(user.button(/that no email earned$/), uncredited, "uncredited orders");
-  await expectColumns(rowOf("Revenue", "All emails"), credited, "all emails");
+  await expectSums(amountsIn(rowOf("Revenue", "All emails"), "Revenue"), credited, "all emails");
   await expectOrders(business, amountsIn(rowOf("Revenue", "All emails"), "Revenue"), credited);
 
   for (const { name, title } of journeys) {
     const own = sales.filter(({ journey }) => journey === name);
-    await expectSums(amountsIn(rowOf("Journeys", title), "Revenue").first(), own, `${title} on Home`);
-    await expectColumns(rowOf("Revenue", title), own, `${title} in Home's revenue`);
+    await expectSums(amountsIn(rowOf("Revenue", title), "Revenue"), own, `${title} on Home`);
   }
 }
 
@@ -120,8 +130,8 @@ async function expectJourney(business: Business, { name, title }: SendingJourney
   const { user } = business;
   const { page } = user;
   await user.open(`/w/${workspace}/journeys`);
-  await page.getByRole("columnheader", { name: "Revenue, all time" }).waitFor();
-  const listed = amountsIn(page.getByRole("row", { name: title }), "Revenue, all time").first();
+  await page.getByRole("columnheader", { name: "Revenue" }).waitFor();
+  const listed = amountsIn(page.getByRole("row", { name: title }), "Revenue").first();
   await expectSums(listed, sales, `${title} in the list`);
   if (sales.length === 0) return;
   await expectOrders(business, listed, sales);
@@ -131,6 +141,7 @@ async function expectJourney(business: Business, { name, title }: SendingJourney
   const panel = page.getByRole("region", { name: "Revenue", exact: true });
   await expectSums(summary.getByRole("button", { name: / revenue$/ }), sales, `${title}'s summary`);
   await expectSums(panel.getByRole("definition").getByRole("button"), sales, `${title}'s revenue`);
+  await expectColumns(panel.locator("tbody tr"), sales, `${title}'s emails`);
 }
 
 /** Returns the expected revenue of each journey that earned any, as in "£18.00 and €30.00". */

@@ -89,7 +89,7 @@ export async function expectRevenue(business: Business, total: string, byJourney
   await expect.poll(() => headline.innerText()).toBe(total);
 
   for (const [title, amount] of Object.entries(byJourney)) {
-    const row = page.getByRole("table", { name: "Journeys" }).getByRole("row", { name: title });
+    const row = page.getByRole("table", { name: "Revenue" }).getByRole("row", { name: title });
     await row.getByRole("button", { name: `${amount} from ${title}`, exact: true }).waitFor();
     await row.getByRole("link", { name: title, exact: true }).click();
     await page.getByRole("heading", { level: 1, name: title }).waitFor();
@@ -101,7 +101,7 @@ export async function expectRevenue(business: Business, total: string, byJourney
 /** Returns the URL of the form's page. */
 export async function createSignUpForm(user: User): Promise<string> {
   const { page } = user;
-  await user.navigateTo("Customers", "Sign-up forms");
+  await user.navigateTo("Sign-up forms");
   await button(page, "New sign-up form…").click();
   await fillField(page, "Title", "Garden news");
   await button(page, "Create form").click();

@@ -22,6 +22,7 @@ import {
   FormulaTerms,
   LinkedValue,
 } from "./cells";
+import { withRankedEmailRows } from "./email-rows";
 import { formatWithUnit, formatCardValue, formatTick, moneyTickFormatter } from "./formats";
 import { cardCaption, useValueTitles, withTitledHeadings } from "./titles";
 
@@ -370,7 +371,7 @@ export function CardView({ bare, ...props }: ComputedCard & { asTable?: boolean;
     hasSteps(card) || card.stages_of !== undefined || card.metric === "conversion" || card.metric === "drop_offs";
   return (
     <>
-      <CardBody {...props} result={withTitledHeadings(card, result, titles)} />
+      <CardBody {...props} result={withTitledHeadings(card, withRankedEmailRows(card, result), titles)} />
       <p className={style.note}>
         {!bare && (
           <span>

@@ -115,6 +115,7 @@ export function LinkedValue({ withBase, ...props }: CellNumberProps & { withBase
 export function PeriodChange(props: CellNumberProps) {
   const cell = toCardCell(props);
   if (cell?.previous?.value === undefined || cell.untracked || cell.previous.untracked) return null;
+  if (!cell.value && cell.previous.value === 0) return null;
   const change = formatChange(cell, props.of.result.columns[props.at]?.format);
   return (
     <small className={style.change}>

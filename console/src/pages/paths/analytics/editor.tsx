@@ -4,6 +4,7 @@ import { useCan } from "../../../routing";
 import { Journeys, useRead } from "../../../api";
 import type { Card, MeasureTerm } from "../../../api/analytics/dashboards";
 import { usePathDefinitions } from "../../../api/analytics/paths";
+import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT } from "../../../api/analytics/purchase";
 import {
   Checkbox,
   Chip,
@@ -33,7 +34,7 @@ import { ActivitiesField, AddActivitySelect, type FormProps, toOptions, useSourc
 import { ItemListField, useCardItems, withItemProperties } from "./items";
 import { CompareField, PeriodFields } from "./period";
 import { withRequiredVariables } from "./properties";
-import { useCardPurchase } from "./purchase";
+import { hasPurchase, useCardPurchase } from "./purchase";
 import { QuestionDialog, QuestionList } from "./question-dialog";
 import type { Question } from "./questions";
 import { TypeFields } from "./type-fields";
@@ -169,6 +170,12 @@ export function CardEditor({ settings, initial, isNew, filtered, save, close }: 
       variables: withRequiredVariables(card, referencedProperties(next), known.properties),
       ...complete(next),
     });
+  const chooseType = (type: Card["type"]) =>
+    change(
+      type === "emails" && hasPurchase(known)
+        ? { type, variable: PURCHASE_AMOUNT, activities: [PURCHASE_ACTIVITY] }
+        : { type },
+    );
   const needs = missingChoices(card);
   const form = { card, known, change };
   // Steps and start events have conditions of their own.
@@ -203,7 +210,7 @@ export function CardEditor({ settings, initial, isNew, filtered, save, close }: 
           <h3>Or build your own</h3>
         </>
       )}
-      <ChoiceGroup label="Card type" value={card.type} options={cardTypes} choose={(type) => change({ type })} />
+      <ChoiceGroup label="Card type" value={card.type} options={cardTypes} choose={chooseType} />
       <div className={style.fields}>
         <TextField
           data-first

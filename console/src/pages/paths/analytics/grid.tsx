@@ -14,13 +14,15 @@ import { useValueTitles, withTitledHeadings } from "./titles";
 function CardPanel({ title, tools, ...of }: ComputedCard & { title: ReactNode; tools: ReactNode }) {
   const [asTable, setAsTable] = useState(false);
   const { card, result } = of;
+  // Half of the page would hide the last columns, which have the revenue.
+  const isWide = card.wide || (card.type === "emails" && card.variable !== undefined);
   const toggle = hasChart(card) && result.error === "" && (
     <Button small look="quiet" onClick={() => setAsTable(!asTable)}>
       {asTable ? "Chart" : "Table"}
     </Button>
   );
   return (
-    <div data-size={card.wide ? "wide" : card.type === "number" ? "small" : undefined}>
+    <div data-size={isWide ? "wide" : card.type === "number" ? "small" : undefined}>
       <Panel flush title={title} beside={tools ?? toggle}>
         <CardView {...of} asTable={asTable} />
       </Panel>

@@ -1,4 +1,4 @@
-// Converts between cards and the addresses of Path Finder and Records.
+// Converts between cards and the addresses of Path Finder and Activity.
 import { parseCondition, parseFilterConditions, type PathMetric, type PathsRoute, type Route } from "../../../routing";
 import { parsePropertyConditions } from "../../../routing/conditions";
 import type { Card, CardRecords, Metric } from "../../../api/analytics/dashboards";

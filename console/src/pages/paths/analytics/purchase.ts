@@ -20,6 +20,8 @@ function countingKeys(card: Card): Partial<Card> {
   return hasMetric(card) || card.type === "emails" ? { activities: card.activities ?? [PURCHASE_ACTIVITY] } : {};
 }
 
+export const hasPurchase = ({ activities }: SourceVocabulary) => activities.includes(PURCHASE_ACTIVITY);
+
 /** A card keeps its own purchase, even if the workspace's has changed since. */
 export function useCardPurchase(workspace: string, card: Card, vocabulary: SourceVocabulary, items?: ItemList) {
   const event = usePurchase(workspace);

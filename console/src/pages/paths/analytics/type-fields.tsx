@@ -1,7 +1,7 @@
 // The part of the card editor that depends on the card's type.
 import type { Metric } from "../../../api/analytics/dashboards";
-import { PURCHASE_ACTIVITY } from "../../../api/analytics/purchase";
-import { SelectField, TextField } from "../../../components";
+import { PURCHASE_ACTIVITY, PURCHASE_AMOUNT } from "../../../api/analytics/purchase";
+import { Checkbox, SelectField, TextField, useDeveloperMode } from "../../../components";
 import style from "./analytics.module.css";
 import {
   calendarUnits,
@@ -18,6 +18,7 @@ import { PropertySelect, Select } from "./choosers";
 import { ActivitiesField, AmountField, axisOptions, type FormProps, toOptions, TimeWindowField } from "./fields";
 import { FunnelFields } from "./funnel-fields";
 import { MeasureFields } from "./measure-fields";
+import { hasPurchase } from "./purchase";
 import { UnitFields } from "./unit-fields";
 import { WhereFields } from "./where-fields";
 
@@ -192,6 +193,9 @@ function AttributionFields(props: FormProps) {
 
 function EmailFields(props: FormProps) {
   const { card, known, change } = props;
+  const isDeveloper = useDeveloperMode();
+  const hasOwnAmount = card.variable !== undefined && card.variable !== PURCHASE_AMOUNT;
+  const usesWorkspacePurchase = hasPurchase(known) && !hasOwnAmount && !isDeveloper;
   return (
     <div className={style.fields}>
       <Select
@@ -204,22 +208,32 @@ function EmailFields(props: FormProps) {
           ...calendarUnits.map(([value, label]) => ({ value, label, group: "Time of sending" })),
         ]}
       />
-      <AmountField
-        label="Revenue"
-        none="None"
-        known={known}
-        value={card.variable}
-        set={(variable) => change({ variable })}
-      />
+      {usesWorkspacePurchase ? (
+        <Checkbox
+          label="Show revenue"
+          checked={card.variable !== undefined}
+          onChange={({ target }) => change({ variable: target.checked ? PURCHASE_AMOUNT : undefined })}
+        />
+      ) : (
+        <AmountField
+          label="Revenue"
+          none="None"
+          known={known}
+          value={card.variable}
+          set={(variable) => change({ variable })}
+        />
+      )}
       {card.variable && (
         <>
-          <ActivitiesField
-            label="Purchase"
-            none="Choose an activity…"
-            known={known}
-            value={card.activities}
-            set={(activities) => change({ activities })}
-          />
+          {!usesWorkspacePurchase && (
+            <ActivitiesField
+              label="Purchase"
+              none="Choose an activity…"
+              known={known}
+              value={card.activities}
+              set={(activities) => change({ activities })}
+            />
+          )}
           <TimeWindowField
             label="Time to purchase"
             none={card.activities?.includes(PURCHASE_ACTIVITY) ? "Default: as on Home" : "Default: 7 days"}
