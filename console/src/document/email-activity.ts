@@ -23,7 +23,8 @@ export function readEmailActivities(root: Value | undefined): Map<string, EmailA
   const variables = valueAt(root, ["variables"]);
   const entries = Object.entries(isMap(variables) ? variables : {}).flatMap(([name, body]) => {
     const verb = /^(sent|opened|clicked|replied)__/.exec(name)?.[1];
-    const from = textOf(valueAt(body, ["from"]));
+    // After a test, it names the version that was kept, and then the others.
+    const from = textOf(valueAt(body, ["from"])).replace(/ in \[("[\w.-]+")(?:, "[\w.-]+")+\]/, " == $1");
     const activity = { signal: `email.${verb}`, template: /"(.+)"/.exec(from)?.[1] ?? "" };
     const isActivity = valueAt(body, ["on"]) === activity.signal && from === printActivityVariable(activity)["from"];
     return isActivity ? [[name, activity] as const] : [];

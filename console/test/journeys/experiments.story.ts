@@ -23,7 +23,7 @@ test("a split is built on the canvas, and a test customer is put in each group",
     addBlock,
     select,
     publish: publishDraft,
-  } = await blankCanvas(workspace, { stages: true });
+  } = await blankCanvas(workspace, { stages: true, developer: true });
   await fillField(panel, "Name", "Offer");
   await fillField(panel, "Signal", "trial.started");
   await addBlock("Split");

@@ -1,5 +1,7 @@
-// The results of splits.
+// The results of splits and of tested emails.
 export {
+  type EmailTestResults,
+  type EmailVersionResults,
   type ExperimentDifference,
   type ExperimentGroup,
   type ExperimentMetric,

@@ -1,7 +1,8 @@
 /** Reads a journey's stages as steps. */
+import { emailVersionPaths } from "../email-test";
 import type { Action, EntryRule, Journey, Stage, Transition } from "../model";
 import type { Value } from "../nodes";
-import type { ActionStep, Answer, Branch, ChoiceStep, EndStep, Flow, Gap, GapItem, Move } from "./flow";
+import type { ActionStep, Answer, Branch, ChoiceStep, EndStep, Flow, Fork, Gap, GapItem, Move } from "./flow";
 import { type Origin, TRIGGER, findJoins, firstStages, orderStages } from "./graph";
 import { findObstacle } from "./obstacles";
 import {
@@ -118,11 +119,24 @@ class FlowReader {
     else this.addStage(branch, stage, join);
   }
 
+  /** The cards of a list of actions, each with its position. The versions of a tested email stand side by side. */
+  private readActions(stage: Stage, actions: Action[], way?: Transition): [number, ActionStep | Fork][] {
+    return actions.flatMap((action, index): [number, ActionStep | Fork][] => {
+      const paths = emailVersionPaths(this.root, action.path);
+      if (paths.length === 1) return [[index, actionStep(stage, action, way)]];
+      if (paths[0]?.at(-1) !== action.path.at(-1)) return [];
+
+      const versions = actions.slice(index, index + paths.length);
+      const branches = versions.map((version) => ({ items: [actionStep(stage, version, way)], rejoins: true }));
+      return [[index, { kind: "fork", branches }]];
+    });
+  }
+
   private follow(branch: Branch, move: Move, join: Stage | undefined) {
     const { stage, way } = move;
-    for (const [index, action] of transitionActions(stage, way).entries()) {
+    for (const [index, item] of this.readActions(stage, transitionActions(stage, way), way)) {
       addGap(branch, gapItem({ at: "way", stage: stage.name, way: way.number, index }));
-      branch.items.push(actionStep(stage, action, way));
+      branch.items.push(item);
     }
     addGap(branch, moveGap(move));
 
@@ -135,9 +149,9 @@ class FlowReader {
     this.taken.add(stage);
     const actions = entryActions(stage);
     const gapAt = (index: number) => gapItem({ at: "stage", stage: stage.name, index });
-    for (const [index, action] of actions.entries()) {
+    for (const [index, item] of this.readActions(stage, actions)) {
       if (index > 0) branch.items.push(gapAt(index));
-      branch.items.push(actionStep(stage, action));
+      branch.items.push(item);
     }
 
     const choice = this.readChoice(stage);

@@ -1,5 +1,6 @@
 /** What the cards say. The journey's labels must already be sentences, from `titledJourney`. */
 import { type Action, type EntryRule, type Journey, type Stage, type Transition, humaniseId } from "../model";
+import { emailVersionLetter } from "../email-test";
 import { describeTeamRecipient, isToMembers } from "../members";
 import type { Path, Value } from "../nodes";
 import { NEUTRAL_OUTCOME } from "../outcomes";
@@ -117,7 +118,11 @@ function describeAction({ stage, action }: ActionStep, { root = null }: Wording,
   const isWithdrawn =
     action.path[2] === "enter" && valueAt(body, ["only_in_stage"]) === true && leavesAtOnce(root, stage);
   const notes = isWithdrawn ? ["Cancelled at once, because no wait follows it"] : [];
-  if (action.kind === "email") return { ...describeEmail(body, subjectOf), notes };
+  if (action.kind === "email") {
+    const email = describeEmail(body, subjectOf);
+    const letter = emailVersionLetter(root, action.path);
+    return { ...email, ...(letter && { kind: `${email.kind}, version ${letter}` }), notes };
+  }
 
   const [, kind, detail] = /^([^:]+): (.+)$/s.exec(action.label) ?? [];
   return { kind, title: detail ?? action.label, notes };

@@ -64,6 +64,11 @@ export function duplicateStage(text: string, stage: Stage): EditResult {
       ),
     );
 
+  for (const email of actionPaths(copy, []).map((path) => valueAt(copy, [...path, "email"]))) {
+    const test = valueAt(email, ["ab_test"]);
+    if (typeof test === "string") setKeyIfMap(email, "ab_test", firstUnusedId(test, text.split(/\W+/)));
+  }
+
   const { stage: _id, title: _title, ...rest } = copy;
   const index = Number(stage.path[1]) + 1;
   const steps = new ChangeComposer(text)

@@ -19,9 +19,15 @@ export interface DraftEmails {
   edits: EmailEdits;
   /** Replaces the edits. `editText` makes the change to the journey's text that belongs to the same undo step. */
   change: (edits: (now: EmailEdits) => EmailEdits, editText: () => void, join?: boolean) => void;
+  /** The journey's text. */
+  currentText: () => string;
 }
 
-export const DraftEmailsContext = createContext<DraftEmails>({ edits: NO_EMAIL_EDITS, change: () => undefined });
+export const DraftEmailsContext = createContext<DraftEmails>({
+  edits: NO_EMAIL_EDITS,
+  change: () => undefined,
+  currentText: () => "",
+});
 
 export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObject<EditorHandle | null>) {
   const [history, setHistory] = useState(() => startEmailHistory(opened));
@@ -33,7 +39,9 @@ export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObj
     // A draft that was opened with a syntax error may send any of them.
     if (sent === undefined) return history.emails;
     const names = new Set(sent.split("\n"));
-    return Object.fromEntries(Object.entries(history.emails).filter(([template]) => names.has(template)));
+    // The copy of a template brings its language variants, such as `hello_b.de`.
+    const isSent = (template: string) => names.has(template) || names.has(template.split(".")[0] ?? "");
+    return Object.fromEntries(Object.entries(history.emails).filter(([template]) => isSent(template)));
   }, [history.emails, sent]);
 
   const subjects = useMemo(
@@ -55,6 +63,7 @@ export function useEmailEdits(opened: EmailEdits, journey: Value, editor: RefObj
     edits,
     subjects,
     change,
+    currentText,
     canUndo: history.past.length > 0,
     canRedo: history.future.length > 0,
     undo: () => move(undoEdit(history, currentText()), "undo"),

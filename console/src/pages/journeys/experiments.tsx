@@ -1,4 +1,5 @@
-// The results of a journey's splits: one panel each, with earlier periods folded away.
+// The results of a journey's splits and tested emails: one panel each, with earlier periods folded away.
+import { Suspense, lazy, useState } from "react";
 import { type Column, Notice, Panel, ProgressNote, MutedText, Table, ErrorBox } from "../../components";
 import { formatDecimal, formatList, pluralise, formatNumber } from "../../format/numbers";
 import { humaniseId, toSentence } from "../../format/states";
@@ -10,6 +11,8 @@ import { useWording } from "../../api/signals/wording";
 import { signalGoalLabel } from "../../document/wording/sentences";
 import { ExperimentMetrics, BaselineComparison, areMetricsComputed } from "./experiment-metrics";
 import style from "./experiments.module.css";
+
+const EmailTestPeriod = lazy(() => import("./email-test"));
 
 /** The customers that each group needs before the server names a winner. */
 const MIN_CUSTOMERS_PER_GROUP = 100;
@@ -154,27 +157,55 @@ export function useExperiments(workspace: string, journey: string) {
   const read = useRead(Experiments.method.get, { workspace, journey, skipMetrics: true }, { every: 10_000 });
   // Metrics and signal goals are computed from history, so the counts are shown without waiting for them.
   const periodsRead = read.data?.experiments.flatMap(({ periods }) => periods) ?? [];
-  const needsHistory = periodsRead.some(({ metrics, signalGoal }) => metrics.length > 0 || signalGoal !== undefined);
+  const needsHistory = periodsRead.some(
+    ({ metrics, signalGoal, emailTest }) => metrics.length > 0 || signalGoal || emailTest,
+  );
   const full = useLongReport(Experiments.method.get, { workspace, journey }, (response) => response, {
     every: 10_000,
     when: needsHistory,
   });
   const response = needsHistory && full.data && !full.error ? full.data : read.data;
-  return { read, full, experiments: response?.experiments };
+  return { read, full, experiments: response?.experiments, isComplete: response === full.data };
 }
 
+/** An email's test is named after its template or stage, as in `welcome_hello_test2`. */
+const emailTestTitle = (name: string) =>
+  `A/B test: ${humaniseId(name.replace(/_test(\d*)$/, "_$1").replace(/_$/, ""))}`;
+
 export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
-  const { read, full, experiments } = useExperiments(workspace, journey);
+  const { read, full, experiments, isComplete } = useExperiments(workspace, journey);
+  const [kept, setKept] = useState<{ test: string; warnings: string[] }>();
   if (!experiments) return read.error && <ErrorBox error={read.error} again={read.again} />;
   return experiments.map(({ split, periods }) => (
-    <Panel key={split} title={`Experiment: ${humaniseId(split)}`}>
+    <Panel key={split} title={periods[0]?.emailTest ? emailTestTitle(split) : `Experiment: ${humaniseId(split)}`}>
       <ProgressNote {...full} />
+      {kept?.test === split &&
+        kept.warnings.map((warning) => (
+          <Notice key={warning} tone="warn">
+            {toSentence(warning)}
+          </Notice>
+        ))}
       {periods.toReversed().map((period, index) => (
         <details key={period.versions[0]} className={style.details} open={period.current || index === 0}>
           <summary>
-            {periodName(period)} {period.current && <MutedText>· running</MutedText>}
+            {period.emailTest ? `From ${formatDate(period.publishedAt)}` : periodName(period)}{" "}
+            {period.current ? <MutedText>· running</MutedText> : period.emailTest && <MutedText>· ended</MutedText>}
           </summary>
-          <PeriodResults workspace={workspace} split={split} period={period} failure={full.error?.title} />
+          {period.emailTest ? (
+            <Suspense>
+              <EmailTestPeriod
+                workspace={workspace}
+                journey={journey}
+                test={split}
+                period={period}
+                results={period.emailTest}
+                isComplete={isComplete}
+                kept={(warnings) => setKept({ test: split, warnings })}
+              />
+            </Suspense>
+          ) : (
+            <PeriodResults workspace={workspace} split={split} period={period} failure={full.error?.title} />
+          )}
         </details>
       ))}
     </Panel>

@@ -1,5 +1,6 @@
 // Lists of actions, and the form of each kind.
 import type { ReactNode } from "react";
+import { DeveloperOnly } from "../../../components";
 import { Link } from "../../../routing";
 import { type Path, isMap, itemPaths, textOf, humaniseId, valueAt } from "../../../document";
 import {
@@ -220,6 +221,15 @@ export function EmailFields({ path, isBelowPreview }: ActionBodyProps & { isBelo
         <CopyAndTrackingFields path={path} />
         <DeliveryFields path={path} />
         <ResultFields path={path} kind="email" />
+        <DeveloperOnly>
+          <TextValueField
+            code
+            whole
+            path={keyPath("ab_test")}
+            label="A/B test ID"
+            hint="Each customer gets one of the consecutive emails with this ID."
+          />
+        </DeveloperOnly>
       </AdvancedFields>
     </>
   );

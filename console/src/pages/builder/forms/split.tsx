@@ -1,4 +1,5 @@
 // The forms of a split, its metrics and its groups.
+import { DeveloperOnly } from "../../../components";
 import {
   type Path,
   type Stage,
@@ -93,17 +94,19 @@ export function SplitFields({ stage }: { stage: Stage }) {
   const nameOf = (id: string) => journey.stages.find(({ name }) => name === id)?.title ?? humaniseId(id);
   return (
     <>
-      <div className={style.fields}>
-        <TextValueField
-          keep
-          code
-          whole
-          path={[...path, "name"]}
-          label="Experiment ID"
-          validate={checkId}
-          hint="Customers keep their group while this stays the same. A new ID starts a new experiment."
-        />
-      </div>
+      <DeveloperOnly>
+        <div className={style.fields}>
+          <TextValueField
+            keep
+            code
+            whole
+            path={[...path, "name"]}
+            label="Experiment ID"
+            validate={checkId}
+            hint="Customers keep their group while this stays the same. A new ID starts a new experiment."
+          />
+        </div>
+      </DeveloperOnly>
       <ListSection
         path={[...path, "groups"]}
         title="Groups"

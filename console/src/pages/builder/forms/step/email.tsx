@@ -1,6 +1,7 @@
 // The form of an email step: its subject, a preview, and the buttons that edit and test it.
 import { Suspense, lazy, useState } from "react";
 import { type Path, textOf, valueAt } from "../../../../document";
+import { isToMembers } from "../../../../document/members";
 import { useRoute } from "../../../../routing";
 import { useUnsavedEmails } from "../../use-unsaved-emails";
 import { EmailFields } from "../actions";
@@ -13,6 +14,7 @@ import style from "../forms.module.css";
 import { TemplateSubjectField } from "./subject";
 
 const EmailPreview = lazy(() => import("./email-preview"));
+const EmailTestControls = lazy(() => import("./email-test"));
 const PlainEmailPreview = lazy(() => import("./plain-preview"));
 
 const rareKeys = [
@@ -67,6 +69,11 @@ export function EmailStepForm({ path }: { path: Path }) {
             <EmailPreview path={path} name={template} unsavedText={unsavedText}>
               {!isChoosing && <EditEmailButton path={path} choose={setTemplate} />}
             </EmailPreview>
+          </Suspense>
+        )}
+        {(hasTemplate || hasKey("text") || hasKey("html")) && !isToMembers(valueAt(value, path)) && (
+          <Suspense>
+            <EmailTestControls action={path.slice(0, -1)} />
           </Suspense>
         )}
         {!isChoosing && <AttachmentAndInvitationFields path={path} />}
