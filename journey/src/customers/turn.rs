@@ -210,13 +210,14 @@ fn prepare_signal(
         changes.engagement = Some(Box::new(engagement));
     }
 
-    // Don't create a record for an unknown customer unless the signal matches a journey or has data
-    // worth keeping.
+    // Don't create a record for an unknown customer unless the signal matches a journey, has data
+    // worth keeping, or is history that someone has chosen to import.
     if plan.parts.is_empty()
         && context.unerased_record().is_none()
         && !changes.change.should_create_record()
         && signal.kind != IMPORTED
         && !delivery.is_backfill
+        && !signal.history
         && !catalog.records(&signal.kind)
     {
         return Ok(PreparedTurn::Done(TurnOutcome::Unrecorded(linking_notes)));
