@@ -11,6 +11,9 @@ use sojourn_proto::stored::Erasure;
 
 /// Why the row of an erased person is rejected.
 pub const ERASED_ROW_REASON: &str = "this customer was erased, or shares an address or phone number with someone who was; to add them, send a signal for them first, with this row's key and addresses";
+/// Why a signal from before its customer's erasure is refused.
+pub const LATE_SIGNAL_REASON: &str =
+    "its customer has been erased since it occurred, so do not send it again";
 
 /// Whether a row names an erased person who has not come back. `record` is the customer that the
 /// row would reach.

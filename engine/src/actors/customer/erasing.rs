@@ -4,7 +4,7 @@ use super::corrected_time::CorrectedTime;
 use super::draft::DecisionDraft;
 use super::state::PendingState;
 use crate::convert::signal::signal_to_proto;
-use crate::erasure::old_rows::ERASED_ROW_REASON;
+use crate::erasure::old_rows::{ERASED_ROW_REASON, LATE_SIGNAL_REASON};
 use crate::erasure::{inactivity, late};
 use crate::history::id_hash;
 use crate::record_id::RecordId;
@@ -23,9 +23,6 @@ use sojourn_journey::executions::decide::Moment;
 use sojourn_proto::stored::{self, link_step};
 use sojourn_proto::v1;
 use std::sync::Arc;
-
-const LATE_SIGNAL_REASON: &str =
-    "its customer has been erased since it occurred, so do not send it again";
 
 fn erased_customer_error(reason: &str) -> Reply {
     const GRPC_FAILED_PRECONDITION: i32 = 9;
