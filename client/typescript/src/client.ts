@@ -3,6 +3,9 @@ import type { Account, Member } from "./accounts.js";
 import { variable } from "./credentials.js";
 import type { CredentialOptions } from "./credentials.js";
 import { BatchError, RefusedError, SojournError, warn } from "./errors.js";
+import { FileImport } from "./importing.js";
+import type { ImportSettings } from "./importing.js";
+import type { ImportOptions, ImportResult } from "./imports.js";
 import { encodeMessage, toMessage, toMessageReceipt } from "./message.js";
 import type { Message, MessageFields, MessageReceipt } from "./message.js";
 import { toExecution, toExplanation } from "./models.js";
@@ -189,6 +192,19 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
 
     if (page?.unlisted) warn(`account ${account.value} is full, so ${page.unlisted} more members are not listed`);
     return members;
+  }
+
+  /**
+   * Uploads a file, and waits until the server has imported it. Invalid rows are rejected, and the rest are imported.
+   * Importing a file again applies no row twice.
+   *
+   * @throws {RefusedError} Nothing was imported, for example because the file needs another option.
+   * @throws {ImportStoppedError} The import failed partway, or someone cancelled it.
+   * @throws {UnknownOutcomeError} The import may continue on the server.
+   */
+  importFile(path: string | URL, options: ImportOptions, settings: ImportSettings = {}): Promise<ImportResult> {
+    const connection = { transport: this.#transport, workspace: this.#workspace, timeoutMs: this.#timeoutMs };
+    return new FileImport(connection, settings).run(path, options);
   }
 
   /**

@@ -1,5 +1,6 @@
 // The errors that the SDK throws, and the one that a worker's handler throws.
 
+import type { ImportResult } from "./imports.js";
 import type { Receipt } from "./models.js";
 
 export interface ErrorDetails {
@@ -62,6 +63,18 @@ export class BatchError<Sent = unknown> extends SojournError {
     super(message, { cause });
     this.signals = signals;
     this.results = results;
+  }
+}
+
+/** An import failed partway, or someone cancelled it. Importing the file again is safe. */
+export class ImportStoppedError extends SojournError {
+  override name = "ImportStoppedError";
+  /** What it had done until then. */
+  readonly result: ImportResult;
+
+  constructor(message: string, result: ImportResult, details: ErrorDetails) {
+    super(message, details);
+    this.result = result;
   }
 }
 

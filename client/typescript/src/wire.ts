@@ -122,3 +122,33 @@ export interface ListAccountMembersResponse {
   next_page_token: string;
   unlisted: number;
 }
+
+export interface ListColumn {
+  heading: string;
+  role: string;
+  name: string;
+  format: string;
+}
+
+export interface ImportReading {
+  problem: string;
+  list?: { columns: ListColumn[] };
+}
+
+export interface ImportJob {
+  id: string;
+  state: string;
+  rows_done: number;
+  rows_total?: number;
+  note: string;
+  has_rows: boolean;
+  error?: { code: number; message: string; cause: string };
+  summary?: {
+    rejected: number;
+    notes: string[];
+    customers?: { new: number; changed: number; unchanged: number };
+    enrolment?: { enrolled: number; skipped: Record<string, number> };
+    suppressions?: { added: number; existing: number };
+    signals?: { rows: number; files: { fates: Record<string, number> }[] };
+  };
+}

@@ -6,7 +6,27 @@ from . import webhooks
 from ._accounts import Account, Member
 from ._async_client import AsyncSojourn
 from ._client import Sojourn
-from ._errors import BatchError, PermanentError, RefusedError, SojournError, UnavailableError, UnknownOutcomeError, WebhookError
+from ._errors import (
+    BatchError,
+    ImportStoppedError,
+    PermanentError,
+    RefusedError,
+    SojournError,
+    UnavailableError,
+    UnknownOutcomeError,
+    WebhookError,
+)
+from ._imports import (
+    Column,
+    CustomerImport,
+    EnrolmentImport,
+    ImportOptions,
+    ImportResult,
+    OrderImport,
+    RejectedRow,
+    SignalImport,
+    SuppressionImport,
+)
 from ._message import Message, MessageReceipt, MessageStatus
 from ._models import Call, Execution, Explanation, Position, Receipt, ReceiptPart, Status, parse_time
 from ._signal import Customer, MemberOf, Signal
@@ -20,23 +40,33 @@ __all__ = [
     "AsyncSojourn",
     "BatchError",
     "Call",
+    "Column",
     "Customer",
+    "CustomerImport",
+    "EnrolmentImport",
     "Execution",
     "Explanation",
+    "ImportOptions",
+    "ImportResult",
+    "ImportStoppedError",
     "Member",
     "MemberOf",
     "Message",
     "MessageReceipt",
     "MessageStatus",
+    "OrderImport",
     "PermanentError",
     "Position",
     "Receipt",
     "ReceiptPart",
     "RefusedError",
+    "RejectedRow",
     "Signal",
+    "SignalImport",
     "Sojourn",
     "SojournError",
     "Status",
+    "SuppressionImport",
     "UnavailableError",
     "UnknownOutcomeError",
     "Webhook",

@@ -15,7 +15,10 @@ from uuid import UUID
 from . import _sending
 from ._accounts import Account, Member
 from ._base import BaseClient
+from ._credentials import FilePath
 from ._errors import UnavailableError
+from ._importing import FileImport, OnProgress
+from ._imports import ImportOptions, ImportResult
 from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
 from ._signal import Customer, Key, MemberOf, Signal, encode_signal, new_id
@@ -202,6 +205,22 @@ class AsyncSojourn(BaseClient):
     async def members(self, account_id: Key, *, roles: str | Iterable[str] = ()) -> list[Member]:
         """Returns an account's members, like `Sojourn.members`."""
         return await self._run(self._members(account_id, roles))
+
+    async def import_file(
+        self,
+        path: FilePath,
+        options: ImportOptions,
+        *,
+        dry_run: bool = False,
+        rejected_file: FilePath | None = None,
+        on_progress: OnProgress | None = None,
+    ) -> ImportResult:
+        """Imports a file, like `Sojourn.import_file`. `on_progress` runs in another thread.
+
+        If the task is cancelled, an import that has started continues on the server.
+        """
+        job = FileImport(self._transport, self._workspace, self._timeout)
+        return await self._run(job.run(path, options, dry_run, rejected_file, on_progress))
 
     async def request(self, operation: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Calls any operation of the JSON API, like `Sojourn.request`."""

@@ -11,6 +11,9 @@ from uuid import UUID
 from . import _sending
 from ._accounts import Account, Member
 from ._base import BaseClient
+from ._credentials import FilePath
+from ._importing import FileImport, OnProgress
+from ._imports import ImportOptions, ImportResult
 from ._message import Message, MessageReceipt, message_request
 from ._models import Call, Execution, Explanation, Receipt, Status
 from ._signal import Customer, Key, MemberOf, Signal, encode_signal, new_id
@@ -143,6 +146,30 @@ class Sojourn(BaseClient):
     def members(self, account_id: Key, *, roles: str | Iterable[str] = ()) -> list[Member]:
         """Returns an account's members, or only those with one of these roles. A new member appears after a moment."""
         return run(self._members(account_id, roles))
+
+    def import_file(
+        self,
+        path: FilePath,
+        options: ImportOptions,
+        *,
+        dry_run: bool = False,
+        rejected_file: FilePath | None = None,
+        on_progress: OnProgress | None = None,
+    ) -> ImportResult:
+        """Uploads a file, and waits until the server has imported it. Importing a file again applies no row twice.
+
+        Args:
+            dry_run: Checks every row, and changes nothing.
+            rejected_file: Where to save the rejected rows as CSV, to correct and import again.
+            on_progress: Receives the rows that are done, and the rows in all once they have been counted.
+
+        Raises:
+            RefusedError: Nothing was imported, for example because the file needs another option.
+            ImportStoppedError: The import failed partway, or someone cancelled it.
+            UnknownOutcomeError: The import may continue on the server.
+        """
+        job = FileImport(self._transport, self._workspace, self._timeout)
+        return run(job.run(path, options, dry_run, rejected_file, on_progress))
 
     def request(self, operation: str, body: Mapping[str, Any]) -> dict[str, Any]:
         """Calls any operation of the JSON API, such as `executions/timeline`. The body must name its own workspace.

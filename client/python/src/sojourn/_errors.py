@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Mapping, Sequence
 
+from ._imports import ImportResult
 from ._models import Receipt
 
 log = logging.getLogger("sojourn")
@@ -53,6 +54,15 @@ class BatchError(SojournError):
         super().__init__(message)
         self.results = list(results)
         """A receipt or an error for each signal, in the order of the batch."""
+
+
+class ImportStoppedError(SojournError):
+    """An import failed partway, or someone cancelled it. Importing the file again is safe."""
+
+    def __init__(self, message: str, result: ImportResult | None = None, *, code: str = "UNKNOWN", reason: str = "") -> None:
+        super().__init__(message, code=code, reason=reason)
+        self.result = result
+        """What it had done until then."""
 
 
 class WebhookError(Exception):
