@@ -1,6 +1,6 @@
 // The choice of a text file's encoding, with a preview of the lines that it affects.
 import { useMemo } from "react";
-import { encodings, previewLines, type TextFile } from "./encodings";
+import { encodings, previewLines, type SampledFile, type TextFile } from "./encodings";
 import { formatNumber } from "../format/numbers";
 import { toSentence } from "../format/states";
 import style from "./encoding-field.module.css";
@@ -11,17 +11,17 @@ const COMPRESSED_NAME_PATTERN = /\.(gz|xz|zip)$/i;
 
 interface EncodingFieldProps {
   label?: string;
-  file: TextFile;
+  file: TextFile | SampledFile;
   /** Why the file cannot be read in its present encoding. */
   refusal: string | undefined;
   disabled?: boolean;
   choose: (encoding: string) => void;
 }
 
-function Preview({ name, content, encoding }: TextFile) {
-  const lines = useMemo(() => previewLines({ name, content, encoding }), [name, content, encoding]);
+function Preview({ file }: Pick<EncodingFieldProps, "file">) {
+  const lines = useMemo(() => previewLines(file), [file]);
   return (
-    <div className={style.preview} role="group" aria-label={`Preview of ${name}`} aria-live="polite">
+    <div className={style.preview} role="group" aria-label={`Preview of ${file.name}`} aria-live="polite">
       {lines.map(({ number, text }) => (
         <p key={number}>
           <span>Line {formatNumber(number)}</span> <code>{text}</code>
@@ -35,7 +35,7 @@ function Preview({ name, content, encoding }: TextFile) {
 export function EncodingField({ label = "Encoding", file, refusal, disabled, choose }: EncodingFieldProps) {
   if (refusal === undefined && file.encoding === "") return null;
 
-  const isCompressed = COMPRESSED_NAME_PATTERN.test(file.name);
+  const isCompressed = "content" in file && COMPRESSED_NAME_PATTERN.test(file.name);
   const hint = isCompressed
     ? "To preview the text in each encoding, unpack the file and select it again."
     : "Check that these lines look right. If they don’t, try another encoding.";
@@ -55,7 +55,7 @@ export function EncodingField({ label = "Encoding", file, refusal, disabled, cho
           </option>
         ))}
       </SelectField>
-      {!isCompressed && <Preview {...file} />}
+      {!isCompressed && <Preview file={file} />}
     </div>
   );
 }

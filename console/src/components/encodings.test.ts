@@ -32,6 +32,11 @@ test("the preview shows five lines, and of a long line only the part that matter
   ]);
 });
 
+test("the preview of a file on the server decodes the lines that the server picked", () => {
+  const sample = [{ number: 3, bytes: Buffer.from("\xa3ukasz\r", "latin1") }];
+  expect(previewLines({ name: "a.zip", encoding: "windows-1250", sample })).toEqual([{ number: 3, text: "Łukasz" }]);
+});
+
 test("UTF-16 without a byte order mark has a preview, although its bytes are valid UTF-8", () => {
   expect(preview("a\0\n\0b\0")).toEqual(["1 a\ufffd", "2 \ufffdb\ufffd"]);
   expect(preview("a\0\n\0b\0", "utf-16le")).toEqual(["1 a", "2 b"]);

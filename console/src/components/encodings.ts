@@ -34,6 +34,11 @@ export interface TextFile {
   encoding: string;
 }
 
+/** A file on the server, which has picked the lines that depend on its encoding. */
+export interface SampledFile extends Omit<TextFile, "content"> {
+  sample: readonly { number: number; bytes: Uint8Array }[];
+}
+
 const MAX_PREVIEW_LINES = 5;
 const EXCERPT_CHARACTERS_BEFORE = 40;
 const EXCERPT_CHARACTERS = 120;
@@ -86,7 +91,12 @@ function excerpt(line: string): string {
  * The first lines that are not UTF-8, as the file's encoding reads them. If another line has accents in valid UTF-8,
  * the first such line is included, so that the user sees how the choice garbles it.
  */
-export function previewLines(file: TextFile): { number: number; text: string }[] {
+export function previewLines(file: TextFile | SampledFile): { number: number; text: string }[] {
+  if ("sample" in file) {
+    const decoder = new TextDecoder(file.encoding || "utf-8");
+    return file.sample.map(({ number, bytes }) => ({ number, text: excerpt(decoder.decode(bytes).trimEnd()) }));
+  }
+
   const asUtf8 = decodeLines({ ...file, encoding: "" });
   const unreadable = asUtf8.flatMap((line, index) => (isUnreadable(line) ? index : [])).slice(0, MAX_PREVIEW_LINES);
   const readable = asUtf8.findIndex((line) => NON_ASCII_PATTERN.test(line) && !isUnreadable(line));

@@ -19,11 +19,24 @@ function withUtcOffset(text: string): string {
   return `${local}:00${offset < 0 ? "-" : "+"}${new Date(Math.abs(offset)).toISOString().slice(11, 16)}`;
 }
 
+/** The text that gives this value when it is typed. */
+function toTypedText(value: unknown, isTime: boolean): string {
+  if (typeof value !== "string") return JSON.stringify(value);
+  if (isTime && !Number.isNaN(Date.parse(value))) return formatLocalTime(Date.parse(value));
+  return toJsonValue(value) === JSON.stringify(value) ? value : `"${value}"`;
+}
+
 /** An input for each of the fields in `names`, and their values as a JSON object that omits the empty ones. */
-export function useSignalData(names: readonly string[] = [], timeNames: readonly string[] = []) {
+export function useSignalData(
+  names: readonly string[] = [],
+  timeNames: readonly string[] = [],
+  initial: Record<string, unknown> = {},
+) {
+  const [first] = useState(() => new Map(Object.entries(initial)));
   const [typed, setTyped] = useState<ReadonlyMap<string, string>>(new Map());
+  const textOf = (name: string) => typed.get(name) ?? toTypedText(first.get(name) ?? "", timeNames.includes(name));
   const valueOf = (name: string) => {
-    const text = typed.get(name)?.trim() ?? "";
+    const text = textOf(name).trim();
     return timeNames.includes(name) ? withUtcOffset(text) : text;
   };
   const given = names.filter((name) => valueOf(name) !== "");
@@ -37,7 +50,7 @@ export function useSignalData(names: readonly string[] = [], timeNames: readonly
         label={name}
         type={timeNames.includes(name) ? "datetime-local" : "text"}
         hint={timeNames.includes(name) && `In ${zoneName()}`}
-        value={typed.get(name) ?? ""}
+        value={textOf(name)}
         onChange={({ target }) => setTyped(new Map(typed).set(name, target.value))}
       />
     )),

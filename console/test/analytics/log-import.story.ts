@@ -38,9 +38,17 @@ test("an event log is previewed, corrected, imported without duplicates and open
 
   await user.click(user.button("Import 800 events"));
   await user.sees("800 events imported.");
-  await user.sees("1 row left out");
+  await user.sees("1 rejected row");
   expect(await user.accessibilityViolations()).toEqual([]);
-  await user.click(user.button("Back"));
+  await user.click(user.button("Upload another file"));
+  await field(user, "Event log").setInputFiles({
+    name: "Plans 2026.csv.gz",
+    mimeType: "application/gzip",
+    buffer: file,
+  });
+  await field(user, "Date order").selectOption("Day first");
+  await field(user, "Activity").selectOption("Plan");
+  await field(user, "Missing values").fill("NULL");
   await user.click(user.button("Import 800 events"));
   await user.sees("0 events imported. 800 skipped as already imported.");
 
@@ -66,12 +74,14 @@ test("a plain list of orders is imported under one activity, and a refund with a
   await user.click(user.button("Import 2 events"));
   await user.sees("2 events imported.");
 
-  await user.click(user.button("Back"));
+  await user.click(user.button("Upload another file"));
   const buffer = Buffer.from(rows.slice(0, 2).join("\n"));
   await user.page.getByLabel("Event log").setInputFiles({ name: "refunds.csv", mimeType: "text/csv", buffer });
   await user.click(user.button("Keep it apart"));
   await user.click(user.button("Import 1 event"));
   await user.click(user.button("Import as separate events"));
+  await user.sees("will count as separate events");
+  await user.click(user.button("Import 1 event"));
   await user.sees(/^1 event imported.$/);
   const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace });
   expect(types.map(({ type }) => type).toSorted()).toEqual(["Order_placed", "refunds"]);
@@ -92,7 +102,7 @@ test("the log import recognises a table with a date column per stage, and explai
   await user.sees("2 events imported.");
   const { types } = await apiOf(inject("server")).catalogue.listTypes({ workspace: `upload-deals-${runId}` });
   expect(types[0]?.data.find(({ path }) => path === "Score")?.kind).toBe("text");
-  await user.click(user.button("Back"));
+  await user.click(user.button("Upload another file"));
 
   const buffer = Buffer.from([0xd0, 0xcf, 0x11, 0xe0, 0xa1, 0xb1]);
   await user.page.getByLabel("Event log").setInputFiles({ name: "old.xls", mimeType: "application/x", buffer });

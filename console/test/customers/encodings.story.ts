@@ -50,11 +50,11 @@ test("a file that is not UTF-8 is refused, and read once the user has chosen its
   await saveScreenshot(user, "encoding-events");
 
   await user.open(`/w/${workspace}/suppressions`);
-  await user.button("Import CSV…").click();
-  await upload(user, "File");
-  await user.button(/^Import$/).click();
+  await user.link("Import CSV").click();
+  await upload(user, "List of addresses");
   await answerRefusal(user, "encoding-suppressions");
   await saveScreenshot(user, "encoding-suppressions");
+  await user.button("Review").click();
   await user.button(/^Import$/).click();
   await user.sees("2 addresses added");
 

@@ -387,10 +387,13 @@ test("the suppression list is filled, searched, exported and imported again", as
   const user = await visit(workspace, "");
   const rows = user.page.locator("tbody tr");
   const upload = async (content: string) => {
-    await user.click(user.button("Import CSV…"));
+    await user.click(user.link("Import CSV"));
     await user.page
-      .getByLabel("File")
+      .getByLabel("List of addresses")
       .setInputFiles({ name: "list.csv", mimeType: "text/csv", buffer: Buffer.from(content) });
+  };
+  const confirm = async () => {
+    await user.click(user.button("Review"));
     await user.click(user.button(/^Import$/));
   };
   await user.navigateTo("Customers", "Suppression list");
@@ -405,9 +408,10 @@ test("the suppression list is filled, searched, exported and imported again", as
   await user.click(user.button("Cancel"));
 
   await upload("Name;Email Address\nAnn;ann@example.com\nBob;bob@example.com\nCy;nope\n");
+  await confirm();
   await user.sees("2 addresses added");
-  await user.sees(/^Line 4: /);
-  await user.click(user.button("Done"));
+  await user.page.getByRole("row", { name: /^4 / }).waitFor();
+  await user.click(user.link("View the list"));
   await user.sees("4 entries");
 
   const download = user.page.waitForEvent("download");
@@ -426,6 +430,7 @@ test("the suppression list is filled, searched, exported and imported again", as
   await user.sees("No matching addresses");
 
   await upload(exported);
+  await confirm();
   await user.sees("2 addresses added, 2 already on the list.");
   const { suppressions } = await api.suppressions.list({ workspace, address: "ann@example.com" });
   expect(suppressions.map(({ reason }) => reason).toSorted()).toEqual([
@@ -433,11 +438,12 @@ test("the suppression list is filled, searched, exported and imported again", as
     SuppressionReason.MANUAL,
   ]);
 
-  await user.click(user.button("Done"));
+  await user.click(user.link("View the list"));
   await upload("Email,Newsletter\ndi@example.com,yes\ned@example.com,paused\n");
-  await user.sees("Nothing was imported yet");
+  await user.page.getByLabel("Meaning of “paused”").waitFor();
+  expect(await user.button("Review").isDisabled()).toBe(true);
   await user.page.getByLabel("Meaning of “paused”").selectOption("Must not be contacted");
-  await user.click(user.button(/^Import$/));
+  await confirm();
   await user.sees("1 address added.");
   expect(user.errors).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
 import { Audiences } from "../../src/api/audiences/audiences";
 import { sharedBrowser } from "../support/browser";
+import { saveScreenshot } from "../support/screens";
 import { type Api, apiOf } from "../support/server";
 import { releaseAllUsers, User } from "../support/user";
 import { publish, runId, send } from "../support/world";
@@ -172,9 +173,9 @@ test("enrolling from an Excel export shows how many people will be contacted, an
   expect((await api.customers.list({ workspace })).customers.flatMap(({ journeys }) => journeys)).toEqual([]);
   expect(await user.accessibilityViolations()).toEqual([]);
 
-  // The server enrols them, but its response is lost.
+  // The server starts enrolling them, but its response is lost.
   await user.page.route(
-    "**/sojourn.v1.Audiences/Enrol",
+    "**/sojourn.v1.Imports/Start",
     async (route) => {
       await route.fetch();
       await route.abort();
@@ -185,8 +186,10 @@ test("enrolling from an Excel export shows how many people will be contacted, an
   await user.sees("2 people enrolled in Spring webinar.");
   await row(user, /6 ANN@example.com Duplicate of line 3/).waitFor();
   const download = user.page.waitForEvent("download");
-  await user.click(user.button("Export CSV"));
-  expect(await readFile(await (await download).path(), "utf8")).toContain("5,'=cmd(),");
+  await user.click(user.button("Download rejected rows"));
+  const rejected = await readFile(await (await download).path(), "utf8");
+  expect(rejected).toContain("cmd()");
+  expect(rejected).not.toMatch(/(^|[,;])"?=cmd/m);
 
   await user.open(`/w/${workspace}/customers/enrol#journey=webinar`);
   await upload(user, file);
@@ -233,29 +236,37 @@ stages:
   expect(user.errors).toEqual([]);
 });
 
-test("a long enrolment shows its progress, and can be stopped and resumed", async () => {
+test("a long enrolment shows its progress, and can be cancelled and continued", async () => {
   const workspace = `enrol-long-${runId}`;
   const quiet =
     "journey: quiet\nentry: [{ on: a.b }]\nstages: [{ stage: in, transitions: [{ to: out, on: a.c }] }, { stage: out, end: done }]";
   await publish(api, quiet, "Kim", workspace);
   const user = await visit(workspace, "customers/enrol");
-  await upload(user, Buffer.from(Array.from({ length: 250 }, (_, n) => `p${n}@example.com`).join("\n")));
+  const file = Buffer.from(Array.from({ length: 500 }, (_, n) => `p${n}@example.com`).join("\n"));
+  const enrolled = async () => (await api.journeys.list({ workspace })).journeys[0]?.active ?? 0n;
+  await upload(user, file);
   await user.click(user.button("Review"));
-  await user.sees("250 people will be enrolled in Quiet. Nobody will be contacted.");
-  await user.page.route(
-    "**/sojourn.v1.Audiences/Enrol",
-    async (route) => {
-      await user.sees("0 of 250 people.");
-      await user.button("Stop").click();
-      await route.continue();
-    },
-    { times: 1 },
-  );
-  await user.click(user.button("Enrol 250 people"));
-  await user.sees("50 people still to enrol.");
-  await user.click(user.button("Continue"));
-  await user.sees("250 people enrolled in Quiet.");
-  expect((await api.journeys.list({ workspace })).journeys[0]?.active).toBe(250n);
+  await user.sees("500 people will be enrolled in Quiet. Nobody will be contacted.");
+
+  // The quota keeps the enrolment from finishing.
+  await api.workspaces.setQuotas({ workspace, signalsPerSecond: 20n });
+  await user.click(user.button("Enrol 500 people"));
+  await user.sees(/of 500 rows/);
+  await expect.poll(enrolled).toBeGreaterThan(0n);
+  await user.click(user.button("Cancel…"));
+  await user.click(user.button("Cancel import"));
+  await user.sees("To continue, upload people.csv again.");
+  const before = await enrolled();
+  expect(before).toBeLessThan(500n);
+  await user.sees(new RegExp(`^${before} (people|person) enrolled in Quiet`));
+  await saveScreenshot(user, "import-cancelled");
+
+  await api.workspaces.setQuotas({ workspace, signalsPerSecond: 0n });
+  await upload(user, file);
+  await user.click(user.button("Review"));
+  await user.click(user.button(`Enrol ${500n - before} people`));
+  await user.sees(`${500n - before} people enrolled in Quiet.`);
+  expect(await enrolled()).toBe(500n);
   expect(user.errors).toEqual([]);
 });
 
@@ -276,9 +287,8 @@ stages: [{ stage: greeted, end: done }]`;
   ];
   const user = await visit(workspace, "customers");
   await user.click(user.link("Import customers"));
-  await user.page
-    .getByLabel("Contact list")
-    .setInputFiles({ name: "contacts.csv", mimeType: "text/csv", buffer: Buffer.from(lines.join("\n")) });
+  const file = { name: "contacts.csv", mimeType: "text/csv", buffer: Buffer.from(lines.join("\n")) };
+  await user.page.getByLabel("Contact list").setInputFiles(file);
   await user.sees(/could start with the day or the month/);
   expect(await user.button("Review").isDisabled()).toBe(true);
   await user.page.getByLabel("Format of Birthday").selectOption("Date, day first");
@@ -302,7 +312,9 @@ stages: [{ stage: greeted, end: done }]`;
     Bo: true,
     Cy: true,
   });
-  await user.click(user.button("Back"));
+  await user.click(user.button("Upload another file"));
+  await user.page.getByLabel("Contact list").setInputFiles(file);
+  await user.page.getByLabel("Format of Birthday").selectOption("Date, day first");
   await user.click(user.button("Review"));
   await user.sees("0 new, 0 changed, 3 unchanged, 1 rejected");
 });

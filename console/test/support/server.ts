@@ -1,4 +1,5 @@
 // Starts real servers, and provides clients for their public API.
+import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -10,6 +11,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { Cluster, Customers, Executions, Journeys, Signals } from "../../src/api";
 import { Audiences } from "../../src/api/generated/sojourn/v1/audiences_pb";
 import { SignalCatalogue } from "../../src/api/signals/catalogue";
+import { Imports } from "../../src/api/customers/imports";
 import { Dashboards } from "../../src/api/analytics/dashboards";
 import { Suppressions } from "../../src/api/messaging/suppressions";
 import { Tasks } from "../../src/api/executions/tasks";
@@ -36,6 +38,7 @@ export interface Api {
   customers: Client<typeof Customers>;
   dashboards: Client<typeof Dashboards>;
   executions: Client<typeof Executions>;
+  imports: Client<typeof Imports>;
   journeys: Client<typeof Journeys>;
   linking: Client<typeof Linking>;
   paths: Client<typeof Paths>;
@@ -57,6 +60,7 @@ export interface Sojourn {
   /** The processes of `--nodes N`, in order. */
   nodes: number[];
   stop: () => Promise<void>;
+  kill: () => Promise<void>;
 }
 
 export function apiOf(url: string): Api {
@@ -68,6 +72,7 @@ export function apiOf(url: string): Api {
     customers: createClient(Customers, transport),
     dashboards: createClient(Dashboards, transport),
     executions: createClient(Executions, transport),
+    imports: createClient(Imports, transport),
     journeys: createClient(Journeys, transport),
     linking: createClient(Linking, transport),
     paths: createClient(Paths, transport),
@@ -78,6 +83,17 @@ export function apiOf(url: string): Api {
     views: createClient(Views, transport),
     workspaces: createClient(Workspaces, transport),
   };
+}
+
+/** Polls until `holds` returns true, for up to two minutes. */
+export async function waitUntil(what: string, holds: () => Promise<boolean>) {
+  const end = Date.now() + 120_000;
+  while (!(await holds())) {
+    if (Date.now() > end) throw new Error(`${what}: not within two minutes`);
+    await new Promise((done) => {
+      setTimeout(done, 100);
+    });
+  }
 }
 
 const waitForExit = (child: ChildProcess) =>
@@ -108,11 +124,16 @@ export const startSojournWithTracking = (...flags: string[]) =>
 
 const startWithPublicUrl = (flags: string[], env: Record<string, string> = {}) => startPublic(["dev", ...flags], env);
 
-async function startPublic(command: string[], env: Record<string, string>) {
+async function freeAddress() {
   const placeholder = createServer().listen(0, "127.0.0.1");
   await once(placeholder, "listening");
-  const http = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
+  const address = `127.0.0.1:${(placeholder.address() as AddressInfo).port}`;
   await once(placeholder.close(), "close");
+  return address;
+}
+
+async function startPublic(command: string[], env: Record<string, string>) {
+  const http = await freeAddress();
   return start(command, { ...env, SOJOURN_LISTEN__PUBLIC_URL: `http://${http}` }, http);
 }
 
@@ -128,6 +149,31 @@ export const startProductionServer = (folder: string, env: Record<string, string
 /** Like `startProductionServer`, but the URLs of hooks, forms and links lead to the server. */
 export const startPublicProductionServer = (folder: string, env: Record<string, string>, ...flags: string[]) =>
   startPublic(["serve", "--data", folder, "--peer", "127.0.0.1:0", ...flags], { ...OPEN, ...env });
+
+/** Starts open production nodes in `folder`, each of which can be killed and restarted with its data. */
+export async function startCluster(folder: string, size: number) {
+  const peers = await Promise.all(Array.from({ length: size }, freeAddress));
+  const nodes: Sojourn[] = [];
+  const node = (index: number) => nodes[index] ?? assert.fail(`there is no node ${index}`);
+  const restart = async (index: number) => {
+    const own = ["--data", join(folder, `node-${index}`), "--peer", `${peers[index]}`, "--shards", "2"];
+    nodes[index] = await start(["serve", ...own, ...(index === 0 ? ["--bootstrap"] : ["--join", `${peers[0]}`])], OPEN);
+  };
+  const stop = () => Promise.all(nodes.map(({ kill }) => kill()));
+
+  const isReplicated = async () => {
+    const { catalogVoters, shards } = await node(0).api.cluster.getStatus({});
+    return shards.length > 0 && catalogVoters.length === size && shards.every(({ voters }) => voters.length === size);
+  };
+  try {
+    for (const index of peers.keys()) await restart(index);
+    await waitUntil("the cluster’s replicas", () => isReplicated().catch(() => false));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { node, kill: (index: number) => node(index).kill(), restart, stop };
+}
 
 async function start(
   command: string[],
@@ -158,6 +204,10 @@ async function start(
     nodes: [...printed.matchAll(/, process (\d+)/g)].map((match) => Number(match[1])),
     stop: async () => {
       child.kill("SIGINT");
+      await waitForExit(child);
+    },
+    kill: async () => {
+      child.kill("SIGKILL");
       await waitForExit(child);
     },
   };

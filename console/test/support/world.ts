@@ -1,7 +1,7 @@
 // The fixed journeys and customers that tests and screenshots use.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Api, consoleDirectory, type Receiver } from "./server";
+import { type Api, consoleDirectory, type Receiver, waitUntil } from "./server";
 
 export const workspace = "default";
 
@@ -142,17 +142,6 @@ function loanApplications(count: number): Step[] {
 export interface SeedSize {
   crowd: number;
   applications: number;
-}
-
-/** Polls until `holds` returns true, for up to two minutes. */
-async function waitUntil(what: string, holds: () => Promise<boolean>) {
-  const end = Date.now() + 120_000;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`${what}: not within two minutes`);
-    await new Promise((done) => {
-      setTimeout(done, 100);
-    });
-  }
 }
 
 /** Creates customers in `score` whose action has failed permanently, then makes `receiver` succeed again. */

@@ -47,6 +47,7 @@ const commonPages: Record<string, PageVisit> = {
   suppressions: `${basePath}/suppressions`,
   messaging: `${basePath}/settings/messaging`,
   tasks: `${basePath}/tasks`,
+  imports: `${basePath}/imports`,
   enrol: `${basePath}/customers/enrol`,
   catalogue: `${basePath}/signals/types`,
   "signal-type": `${basePath}/signals/types#type=web.signup`,

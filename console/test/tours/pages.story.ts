@@ -37,6 +37,7 @@ const pages = {
   Inbox: `${basePath}/inbox`,
   "Suppression list": `${basePath}/suppressions`,
   Tasks: `${basePath}/tasks`,
+  Imports: `${basePath}/imports`,
   "Import customers": `${basePath}/customers/import`,
   "Enrol from CSV": `${basePath}/customers/enrol`,
   "Signal catalogue": `${basePath}/signals/types`,

@@ -1,49 +1,15 @@
 // Adds addresses to the suppression list, and removes entries.
 import { useState } from "react";
 import { ConfirmDialog, SelectField, TextArea, TextField, useActorFields } from "../../components";
+import { ReasonField } from "../../consent/reason-field";
 import { formatList, pluralise, formatNumber } from "../../format/numbers";
 import { OperationError, clientSideError } from "../../format/api-error";
 import { callWrite, refreshAll, useRead } from "../../api";
-import {
-  describeEntry,
-  suppressionReasons,
-  type Suppression,
-  SuppressionReason,
-  Suppressions,
-} from "../../api/messaging/suppressions";
+import { describeEntry, type Suppression, SuppressionReason, Suppressions } from "../../api/messaging/suppressions";
 
-export interface DialogProps {
+interface DialogProps {
   workspace: string;
   close: () => void;
-}
-
-export function ReasonField({
-  label,
-  value,
-  set,
-}: {
-  label: string;
-  value: SuppressionReason;
-  set: (reason: SuppressionReason) => void;
-}) {
-  return (
-    <SelectField
-      label={label}
-      value={value}
-      hint={
-        value === SuppressionReason.UNSUBSCRIBED
-          ? "An email address opts its customer out of every channel. Required messages, such as receipts, are still sent."
-          : "Blocks every message to the address, including required ones."
-      }
-      onChange={({ target }) => set(Number(target.value))}
-    >
-      {suppressionReasons.map(({ reason, label: name }) => (
-        <option key={reason} value={reason}>
-          {name}
-        </option>
-      ))}
-    </SelectField>
-  );
 }
 
 /** The limit of one request. */

@@ -1,8 +1,9 @@
 // Addresses that the workspace must not contact.
 import { useState } from "react";
-import { navigate, type WorkspaceRoute } from "../../routing";
+import { Link, navigate, type WorkspaceRoute } from "../../routing";
 import {
   Button,
+  buttonClass,
   type Column,
   EmptyState,
   ErrorBox,
@@ -32,7 +33,6 @@ import {
   UNCLEAR_ENTRY_TIME,
 } from "../../api/messaging/suppressions";
 import { AddAddressesDialog, RemoveEntryDialog } from "./edit";
-import { ImportFileDialog } from "./import";
 import style from "./suppressions.module.css";
 
 interface SuppressionQuery {
@@ -91,7 +91,7 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
       every: 15_000,
     },
   );
-  const [dialog, setDialog] = useState<"add" | "import" | Suppression>();
+  const [dialog, setDialog] = useState<"add" | Suppression>();
   const exporting = useWrite(() => exportCsv(query), toApiError);
   const close = () => setDialog(undefined);
   const filtered = query.search !== "" || reason !== undefined;
@@ -130,9 +130,9 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
           <Button disabled={exporting.busy || !read.data?.entries.length} onClick={exporting.submit}>
             {exporting.busy ? "Exporting…" : filtered ? "Export matches" : "Export CSV"}
           </Button>
-          <Button needs="executions.act" onClick={() => setDialog("import")}>
-            Import CSV…
-          </Button>
+          <Link to={{ page: "suppression-import" }} className={buttonClass()}>
+            Import CSV
+          </Link>
           <Button needs="executions.act" look="primary" onClick={() => setDialog("add")}>
             Add addresses…
           </Button>
@@ -179,7 +179,6 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
         {read.data && <Pager pager={pager} next={read.data.next} loading={read.data.from !== pager.token} />}
       </Panel>
       {dialog === "add" && <AddAddressesDialog workspace={workspace} close={close} />}
-      {dialog === "import" && <ImportFileDialog workspace={workspace} close={close} />}
       {typeof dialog === "object" && <RemoveEntryDialog workspace={workspace} entry={dialog} close={close} />}
     </Page>
   );

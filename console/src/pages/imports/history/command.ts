@@ -17,7 +17,7 @@ function shopExportCommand(file: string, mapping: EventLogMapping): string {
   return `sojourn signal import ${shellQuote(file)} ${flags.join(" ")}`;
 }
 
-/** The command that does the same, for files that are too large or arrive regularly. */
+/** The command that does the same, for files that arrive regularly. */
 export function cliCommand(
   file: string,
   mapping: EventLogMapping,

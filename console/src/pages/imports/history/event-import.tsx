@@ -2,57 +2,37 @@
 import { create } from "@bufbuild/protobuf";
 import { type ReactNode, useState } from "react";
 import { usePermissions } from "../../../routing";
+import { CliEquivalent, Button, Notice, Panel, MutedText, ErrorBox, LoadingSkeleton } from "../../../components";
+import { ConsentColumns } from "../../../components/consent-columns";
+import { pluralise } from "../../../format/numbers";
 import {
-  CliEquivalent,
-  Button,
-  Notice,
-  Panel,
-  MutedText,
-  TextField,
-  ErrorBox,
-  LoadingSkeleton,
-} from "../../../components";
-import { ConsentColumns, hasQuestions } from "../../../components/consent-columns";
-import { EncodingField } from "../../../components/encoding-field";
-import { newIdempotencyId } from "../../../format/ids";
-import { formatBytes, pluralise } from "../../../format/numbers";
-import { call, useApiQuery, useDebounced } from "../../../api";
-import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../../api/signals/event-logs";
+  type EventLogImportOptions,
+  EventLogImportOptionsSchema,
+  type ImportJob,
+  ImportReadingSchema,
+  previewImport,
+  usePreview,
+} from "../../../api/customers/imports";
+import { type EventLogMapping, EventLogMappingSchema, EventLogPreviewSchema } from "../../../api/signals/event-logs";
+import { FileFields, ReadingNotes, ReadingProblem } from "../file-fields";
+import { ImportFlow } from "../flow";
+import style from "../imports.module.css";
+import { refersToCommand } from "../messages";
+import { type ImportRoute, type ImportState, useImport } from "../use-import";
 import { cliCommand } from "./command";
 import { LogFields } from "./log-choice";
-import style from "./log-import.module.css";
 import { MappingForm, type TableShape } from "./mapping";
-import { refersToCommand, rewordForConsole } from "./messages";
 import { FirstOrders, ShopExportPanel } from "./orders";
+import { historyOutcome } from "./outcome";
 import { firstDefinition, type LogChoices, planLog } from "./plan";
 import { FirstEvents, RejectedRows } from "./preview";
-import { ImportRun } from "./run";
-import { TIMEOUT_MS } from "./send";
 
-const MAX_FILE_BYTES = 15 * 1024 * 1024;
 const ACCEPTED_EXTENSIONS =
   ".csv,.tsv,.txt,.xlsx,.xlsm,.parquet,.json,.jsonl,.ndjson,.xes,.xml,.jsonocel,.xmlocel,.gz,.xz,.zip";
 
-interface Upload {
-  id: string;
-  name: string;
-  content?: Uint8Array;
-  error?: string;
-}
+const defaults = create(EventLogImportOptionsSchema, { propose: true, proposeOrders: true });
 
-async function readUpload(file: File): Promise<Upload> {
-  const upload = { id: newIdempotencyId(), name: file.name };
-  if (file.size > MAX_FILE_BYTES)
-    return {
-      ...upload,
-      error: `This file is ${formatBytes(file.size)}. Compress it, or import it from the command line.`,
-    };
-  try {
-    return { ...upload, content: new Uint8Array(await file.arrayBuffer()) };
-  } catch {
-    return { ...upload, error: "The file could not be read. Select it again." };
-  }
-}
+const toOptions = (value: EventLogImportOptions) => ({ kind: { case: "eventLog", value } }) as const;
 
 interface MappingChoices {
   mapping: EventLogMapping;
@@ -66,44 +46,41 @@ interface MappingChoices {
 
 const withoutGathering = { gather: "", orderTotal: "", itemTotal: "", itemPrice: "", itemQuantity: "" };
 
-interface PreviewRequest {
-  workspace: string;
-  fileName: string;
-  definition: string;
-  mapping: EventLogMapping;
-}
+type PreviewRequest = EventLogImportOptions & { mapping: EventLogMapping };
+
+const fileName = ({ files }: ImportJob) => files[0]?.name ?? "";
 
 /** Previews a file, and does so again if its log or activity turns out to be another. */
-async function previewFile(request: PreviewRequest, choices: LogChoices, signal: AbortSignal) {
-  const first = await call(EventLogs.method.preview, request, signal, TIMEOUT_MS);
-  const plan = planLog(request.fileName, choices, first);
-  const { constantActivity } = first.mapping ?? request.mapping;
+async function previewFile(job: ImportJob, request: PreviewRequest, choices: LogChoices, signal: AbortSignal) {
+  const read = async (options: EventLogImportOptions) => {
+    const reading = (await previewImport(job, toOptions(options), signal)) ?? create(ImportReadingSchema);
+    return { reading, preview: reading.eventLog ?? create(EventLogPreviewSchema) };
+  };
+  const first = await read(request);
+  const plan = planLog(fileName(job), choices, first.preview);
+  const { constantActivity } = first.preview.mapping ?? request.mapping;
   const isAsPlanned =
     plan.definition === request.definition && (plan.activity ?? constantActivity) === constantActivity;
 
   const mapping = { ...request.mapping, constantActivity: plan.activity ?? constantActivity };
-  const planned = { ...request, definition: plan.definition, mapping };
-  const preview = isAsPlanned ? first : await call(EventLogs.method.preview, planned, signal, TIMEOUT_MS);
-  return { preview, plan, proposed: { ...(preview.mapping ?? request.mapping), constantActivity } };
+  const { reading, preview } = isAsPlanned ? first : await read({ ...request, definition: plan.definition, mapping });
+  return { reading, preview, plan, proposed: { ...(preview.mapping ?? request.mapping), constantActivity } };
 }
 
-function LogImportForm({
-  workspace,
-  upload,
-  setBusy,
-}: {
-  workspace: string;
-  upload: Upload;
-  setBusy: (is: boolean) => void;
-}) {
+/** The choices about the log that led to these options. */
+const savedLogChoices = ({ definition, mapping }: EventLogImportOptions): LogChoices =>
+  definition === "" ? {} : { earlier: definition, namesActivity: Boolean(mapping?.constantActivity) };
+
+function LogImportForm({ state, job }: { state: ImportState; job: ImportJob }) {
   const can = usePermissions();
+  const saved = job.options?.kind.case === "eventLog" ? job.options.kind.value : defaults;
+  const { separateConflicts } = saved;
   const [choices, setChoices] = useState<MappingChoices>(() => ({
-    mapping: create(EventLogMappingSchema),
-    propose: true,
+    mapping: saved.mapping ?? create(EventLogMappingSchema),
+    propose: saved.propose,
+    isOwnList: saved.propose && !saved.proposeOrders,
   }));
-  const [log, setLog] = useState<LogChoices>({});
-  const [isRunning, setRunning] = useState(false);
-  const file = { workspace, file: upload.content, fileName: upload.name };
+  const [log, setLog] = useState(() => savedLogChoices(saved));
   const forServer = (mapping: EventLogMapping, shape?: TableShape): EventLogMapping => ({
     ...mapping,
     ...((shape === "stages" || mapping.gather === "") && withoutGathering),
@@ -111,20 +88,16 @@ function LogImportForm({
     missing: mapping.missing.map((value) => value.trim()).filter((value) => value !== ""),
   });
 
-  const wanted = JSON.stringify([choices, log]);
-  const isSettled = useDebounced(wanted, 300) === wanted;
   const request = {
-    ...file,
-    definition: firstDefinition(upload.name, log),
+    ...defaults,
+    definition: firstDefinition(fileName(job), log),
     mapping: forServer(choices.mapping, choices.shape),
     propose: choices.propose,
     proposeOrders: !choices.isOwnList,
+    separateConflicts,
   };
-  const read = useApiQuery(
-    ["event-log", upload.id, wanted],
-    async (signal) => ({ wanted, ...(await previewFile(request, log, signal)) }),
-    { every: false, keep: 2, when: isSettled && !isRunning },
-  );
+  const ask = (signal: AbortSignal) => previewFile(job, request, log, signal);
+  const read = usePreview(job.id, JSON.stringify([choices, log]), ask, state.isEditing);
   if (!read.data)
     return read.error ? (
       <ErrorBox error={read.error} again={read.again} />
@@ -132,9 +105,9 @@ function LogImportForm({
       <LoadingSkeleton what="Reading the file" />
     );
 
-  const { preview, plan, proposed } = read.data;
+  const { reading, preview, plan, proposed } = read.data;
   const { definition } = plan;
-  const isCurrent = read.data.wanted === wanted;
+  const { isCurrent } = read;
   const { sheet, encoding } = isCurrent ? proposed : choices.mapping;
   // An earlier log's activity is not among the choices, so that choosing another log drops it.
   const own = choices.propose ? { ...proposed, sheet, encoding } : choices.mapping;
@@ -155,17 +128,16 @@ function LogImportForm({
     setChoices({ ...choices, mapping: { ...own, stageColumns }, propose: false, shape: next });
   };
   const mapManually = () => setChoices({ mapping: { ...own, ordersOf: "" }, propose: true, isOwnList: true });
-  const run = (is: boolean) => {
-    setRunning(is);
-    setBusy(is);
-  };
   const chosen = forServer(mapping, shape);
-  if (isRunning) return <ImportRun request={{ ...file, definition, mapping: chosen }} back={() => run(false)} />;
+  const start = () =>
+    state.start({
+      options: toOptions({ ...request, propose: false, proposeOrders: false, definition, mapping: chosen }),
+    });
 
   const isShopExport = mapping.ordersOf !== "";
   const noun = isShopExport || chosen.gather !== "" ? "order" : "event";
   const lacksStages = shape === "stages" && mapping.stageColumns.length === 0;
-  const problem = lacksStages ? "choose at least one stage" : preview.problem;
+  const problem = lacksStages ? "choose at least one stage" : reading.problem;
   const lacking = [
     "signals.send",
     ...(preview.titles.length > 0 ? ["signals.define"] : []),
@@ -173,19 +145,16 @@ function LogImportForm({
   ].find((one) => !can(one));
   const messages = [...preview.notes, ...preview.rejections.map(({ reason }) => reason)];
   const isReady = isCurrent && problem === "" && preview.definitionProblem === "" && preview.events > 0n;
-  const refusal = preview.needsEncoding ? preview.problem : undefined;
-  const hasMappingChoices = preview.columns.length > 0 || preview.sheets.length > 1 || preview.format === "ocel";
+  const hasMappingChoices = preview.columns.length > 0 || preview.format === "ocel";
   return (
     <>
-      {upload.content && (refusal !== undefined || encoding !== "") && (
-        <Panel>
-          <EncodingField
-            file={{ name: upload.name, content: upload.content, encoding }}
-            refusal={isCurrent || encoding === "" ? refusal : undefined}
-            choose={(next) => change({ encoding: next }, true)}
-          />
-        </Panel>
-      )}
+      <FileFields
+        job={job}
+        reading={reading}
+        isCurrent={isCurrent}
+        choices={{ sheet, encoding }}
+        choose={(next) => change(next, true)}
+      />
       {isShopExport ? (
         <ShopExportPanel preview={preview} mapping={mapping} change={change} mapManually={mapManually} />
       ) : (
@@ -207,31 +176,30 @@ function LogImportForm({
       {read.error && <ErrorBox error={read.error} again={read.again} />}
       {problem === "" ? (
         <>
-          {preview.notes
-            .filter((note) => !preview.routineNotes.includes(note))
-            .map((note) => (
-              <Notice key={note} tone="warn">
-                {rewordForConsole(note)}
-              </Notice>
-            ))}
+          <ReadingNotes notes={preview.notes.filter((note) => !preview.routineNotes.includes(note))} />
           {preview.orders ? (
             <FirstOrders preview={preview} orders={preview.orders} />
           ) : (
             preview.events > 0n && <FirstEvents preview={preview} />
           )}
           {preview.events + preview.rejected === 0n && <Notice tone="bad">The file has no {noun}s to import.</Notice>}
-          <RejectedRows preview={preview} most={5} />
+          <RejectedRows preview={preview} />
           <Panel title="Import">
             <div className={style.stack}>
               {!isShopExport && (
                 <LogFields preview={preview} plan={plan} choices={log} choose={(next) => setLog({ ...log, ...next })} />
               )}
+              {separateConflicts && (
+                <Notice tone="warn">
+                  Rows that were imported earlier as something else will count as separate events.
+                </Notice>
+              )}
               <div className={style.buttons}>
                 <Button
                   look="primary"
                   needs={lacking}
-                  disabled={!isReady || plan.needsChoice}
-                  onClick={() => run(true)}
+                  disabled={!isReady || plan.needsChoice || state.step.busy}
+                  onClick={start}
                 >
                   Import {pluralise(Number(preview.events), noun)}
                 </Button>
@@ -244,24 +212,18 @@ function LogImportForm({
             </div>
           </Panel>
           <CliEquivalent needed={messages.some(refersToCommand)}>
-            {cliCommand(upload.name, chosen, definition, preview)}
+            {cliCommand(fileName(job), chosen, definition, preview)}
           </CliEquivalent>
         </>
       ) : (
-        !preview.needsEncoding &&
-        !hasQuestions(preview.consentColumns) && (
-          <Notice tone="bad">
-            {preview.format === "" && "This file cannot be read. "}
-            {rewordForConsole(problem)}
-          </Notice>
-        )
+        <ReadingProblem reading={{ ...reading, problem }} />
       )}
     </>
   );
 }
 
 interface EventImportProps {
-  workspace: string;
+  place: ImportRoute;
   /** The label and hint of the file field. */
   label: string;
   hint: string;
@@ -269,32 +231,17 @@ interface EventImportProps {
   children?: ReactNode;
 }
 
-export function EventImport({ workspace, label, hint, children }: EventImportProps) {
-  const [upload, setUpload] = useState<Upload>();
-  const [isBusy, setBusy] = useState(false);
+export function EventImport({ place, label, hint, children }: EventImportProps) {
+  const state = useImport(place);
   return (
-    <>
-      {/* Hidden rather than removed, so that the file input keeps its file. */}
-      <div className={style.stack} hidden={isBusy}>
-        <Panel title="File">
-          <div className={style.stack}>
-            {!upload?.content && children}
-            <TextField
-              label={label}
-              type="file"
-              accept={ACCEPTED_EXTENSIONS}
-              hint={hint}
-              error={upload?.error}
-              onChange={({ target }) => {
-                const [chosen] = target.files ?? [];
-                if (chosen) void readUpload(chosen).then(setUpload);
-                else setUpload(undefined);
-              }}
-            />
-          </div>
-        </Panel>
-      </div>
-      {upload?.content && <LogImportForm key={upload.id} workspace={workspace} upload={upload} setBusy={setBusy} />}
-    </>
+    <ImportFlow
+      state={state}
+      defaults={toOptions(defaults)}
+      file={{ label, hint, accept: ACCEPTED_EXTENSIONS }}
+      renderForm={(job) => <LogImportForm state={state} job={job} />}
+      outcome={(job) => historyOutcome(job, state.repeat)}
+    >
+      {!state.job && children}
+    </ImportFlow>
   );
 }

@@ -1,8 +1,8 @@
 // The fields that put a file into a new log, or add it to an earlier one.
 import { Button, Notice, SelectField, TextField } from "../../../components";
 import type { EventLogPreview } from "../../../api/signals/event-logs";
-import style from "./log-import.module.css";
-import { rewordForConsole } from "./messages";
+import style from "../imports.module.css";
+import { rewordForConsole } from "../messages";
 import type { LogChoices, LogPlan } from "./plan";
 
 interface LogFieldsProps {
@@ -14,7 +14,8 @@ interface LogFieldsProps {
 
 export function LogFields({ preview, plan, choices, choose }: LogFieldsProps) {
   const { earlierLogs, definitionExists, definitionProblem } = preview;
-  const earlier = choices.earlier ?? (plan.isNew ? "" : plan.definition);
+  const chosen = earlierLogs.find(({ name }) => name === choices.earlier)?.name;
+  const earlier = chosen ?? (choices.earlier === "" || plan.isNew ? "" : plan.definition);
   const error = definitionProblem === "" ? undefined : rewordForConsole(definitionProblem);
   const similar = earlierLogs.find(({ sameColumns }) => sameColumns);
   if (plan.needsChoice) {
@@ -37,7 +38,7 @@ export function LogFields({ preview, plan, choices, choose }: LogFieldsProps) {
   }
   return (
     <>
-      {similar && earlier === "" && choices.earlier === undefined && (
+      {similar && earlier === "" && choices.earlier !== "" && (
         <Notice tone="warn">
           This file has the same columns as the log “{similar.name}”, but will be kept apart from it.{" "}
           <Button small onClick={() => choose({ earlier: similar.name })}>

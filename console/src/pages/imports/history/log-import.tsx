@@ -7,9 +7,9 @@ export default function LogImportPage({ place }: { place: Extract<WorkspaceRoute
   return (
     <Page title="Import an event log" named="Import an event log" beside="Analyse past events in Path Finder">
       <EventImport
-        workspace={place.workspace}
+        place={place}
         label="Event log"
-        hint="A log of events or a plain list, such as orders. CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed. Up to 15 MiB and 500,000 events."
+        hint="A log of events or a plain list, such as orders. CSV, Excel, Parquet, JSON, XES or OCEL, optionally compressed."
       />
     </Page>
   );

@@ -1,7 +1,7 @@
 // The form that says which columns of a file hold the customer, the activity and the time.
 import { Checkbox, ChoiceGroup, MutedText, SelectField, TextField } from "../../../components";
 import type { EventLogMapping, EventLogPreview } from "../../../api/signals/event-logs";
-import style from "./log-import.module.css";
+import style from "../imports.module.css";
 import { TimeFields } from "./time-fields";
 
 export type TableShape = "events" | "stages";
@@ -16,15 +16,14 @@ interface Props {
   mapping: EventLogMapping;
   shape: TableShape;
   setShape: (shape: TableShape) => void;
-  /** `propose`: the change affects which columns there are, so the server should choose them again. */
-  change: (changed: Partial<EventLogMapping>, propose?: boolean) => void;
+  change: (changed: Partial<EventLogMapping>) => void;
 }
 
 type ColumnKey = "customer" | "activity" | "time" | "timeOfDay" | "id" | GatherKey;
 type GatherKey = "gather" | "orderTotal" | "itemTotal" | "itemPrice" | "itemQuantity";
 
 export function MappingForm({ preview, mapping, shape, setShape, change }: Props) {
-  const { columns, format, sheets } = preview;
+  const { columns, format } = preview;
   const stages = columns.filter(({ stage }) => stage !== "");
   const numbers = columns.filter(({ name, isNumber }) => isNumber || mapping.textColumns.includes(name));
   const hasOwnFields = format === "cloudevents";
@@ -60,20 +59,6 @@ export function MappingForm({ preview, mapping, shape, setShape, change }: Props
         </div>
       )}
       <div className={style.fields}>
-        {sheets.length > 1 && (
-          <SelectField
-            label="Sheet or file"
-            value={mapping.sheet}
-            onChange={({ target }) => change({ sheet: target.value, encoding: "" }, true)}
-          >
-            <option value="">Automatic</option>
-            {sheets.map((sheet) => (
-              <option key={sheet} value={sheet}>
-                {sheet}
-              </option>
-            ))}
-          </SelectField>
-        )}
         {format === "ocel" && (
           <TextField
             label="Object type"

@@ -16,9 +16,9 @@ export default function OrderImportPage({ place }: { place: Extract<WorkspaceRou
       beside="Count earlier purchases in revenue and audiences"
     >
       <EventImport
-        workspace={workspace}
+        place={place}
         label="Orders export"
-        hint="CSV, Excel or ZIP, with a row for each order or for each item. Up to 15 MiB and 500,000 orders."
+        hint="CSV, Excel or ZIP, with a row for each order or for each item."
       >
         {shops?.map(({ name, ordersHelp }) => (
           <p key={name}>{ordersHelp}</p>

@@ -3,7 +3,7 @@ import { Button, type Column, MutedText, Notice, Panel, Table, TextField } from 
 import { formatMoney } from "../../../format/money";
 import { formatList, formatNumber, pluralise } from "../../../format/numbers";
 import type { EventLogMapping, EventLogOrder, EventLogOrders, EventLogPreview } from "../../../api/signals/event-logs";
-import style from "./log-import.module.css";
+import style from "../imports.module.css";
 import { previewTimeFormat } from "./preview";
 import { TimeFields } from "./time-fields";
 

@@ -1,12 +1,11 @@
 // Decides which log a file goes into, and under which activity.
 import type { EventLogMapping, EventLogPreview } from "../../../api/signals/event-logs";
-import { definitionName } from "./messages";
 
 const MAX_NAME_LENGTH = 32;
 
 /** What the user has decided. The rest is proposed. */
 export interface LogChoices {
-  /** An earlier log's name, or "" for a new log. */
+  /** An earlier log's name, or "" for a new log. A name that no log has is that of a new one. */
   earlier?: string;
   /** The name that they have typed for a new log. */
   name?: string;
@@ -21,6 +20,13 @@ export interface LogPlan {
   activity?: string;
   /** A list may be the next part of an earlier one, such as more orders, or something else, such as refunds. */
   needsChoice?: boolean;
+}
+
+/** A name for the path definition, from the name of the file. */
+function definitionName(file: string): string {
+  const stem = file.replace(/\..*/, "").normalize("NFD").replaceAll(/\p{M}/gu, "").toLowerCase();
+  const name = stem.replaceAll(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+/, "");
+  return name.slice(0, MAX_NAME_LENGTH).replace(/_$/, "") || "imported";
 }
 
 /** The name to preview a file under, before its earlier logs are known. */
@@ -50,7 +56,7 @@ export function planLog(file: string, choices: LogChoices, preview: EventLogPrev
   }
 
   const first = firstDefinition(file, choices);
-  if (choices.earlier || choices.name !== undefined) return { definition: first, isNew: !choices.earlier };
+  if (choices.earlier || choices.name !== undefined) return { definition: first, isNew: true };
   const taken = [...earlierLogs.map(({ name }) => name), ...(definitionExists ? [first] : [])];
   const resemblesList = earlierLogs.some(({ sameColumns, activity }) => sameColumns && activity !== "");
   const needsChoice = choices.earlier === undefined && resemblesList && mapping !== undefined && isList(mapping);

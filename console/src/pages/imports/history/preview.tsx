@@ -2,7 +2,7 @@
 import { type Column, Panel, MutedText, Table } from "../../../components";
 import { pluralise, formatNumber } from "../../../format/numbers";
 import type { EventLogPreview, EventLogRejection } from "../../../api/signals/event-logs";
-import { rewordForConsole } from "./messages";
+import { rewordForConsole } from "../messages";
 
 interface PreviewEvent {
   index: number;
@@ -44,13 +44,15 @@ export function FirstEvents({ preview }: { preview: EventLogPreview }) {
   );
 }
 
+const SHOWN_REJECTIONS = 5;
+
 const rejectionColumns: Column<EventLogRejection & { index: number }>[] = [
   { key: "line", title: "Line", number: true, render: ({ line }) => formatNumber(line) },
   { key: "reason", title: "Reason", main: true, render: ({ reason }) => rewordForConsole(reason) },
 ];
 
-export function RejectedRows({ preview, most = Infinity }: { preview: EventLogPreview; most?: number }) {
-  const rows = preview.rejections.slice(0, most).map((row, index) => ({ ...row, index }));
+export function RejectedRows({ preview }: { preview: EventLogPreview }) {
+  const rows = preview.rejections.slice(0, SHOWN_REJECTIONS).map((row, index) => ({ ...row, index }));
   if (rows.length === 0) return null;
   const total = Number(preview.rejected);
   return (

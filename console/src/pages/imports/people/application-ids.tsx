@@ -6,7 +6,7 @@ import {
   type IdColumnQuestion,
   type ImportSource,
 } from "../../../api/audiences/audiences";
-import style from "./lists.module.css";
+import style from "../imports.module.css";
 
 const NO_COLUMN = -1;
 const UNANSWERED = -2;

@@ -1,12 +1,12 @@
-// The mapping of a file's columns, a preview of its first rows, and the rows with problems.
-import { type Column, Panel, MutedText, Table, Tag } from "../../../components";
+// The mapping of a file's columns, and a preview of its first rows.
+import { type Column, MutedText, Table, Tag } from "../../../components";
 import { formatNumber } from "../../../format/numbers";
 import { toSentence } from "../../../format/states";
 import { ImportedAnswer, type ImportedOptOut, readJson, formatPlainValue } from "../../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../../api/audiences/audiences";
 import { SuppressionReason } from "../../../api/messaging/suppressions";
 import { TRACKING_ATTRIBUTE } from "../../../api/messaging/tracking";
-import style from "./lists.module.css";
+import style from "../imports.module.css";
 
 /** Offered like a role, but stands for one particular attribute. */
 const TRACKING_ROLE = "tracking";
@@ -261,36 +261,3 @@ const previewColumns: Column<AudienceRow>[] = [
 export const PreviewTable = ({ rows }: { rows: readonly AudienceRow[] }) => (
   <Table caption="Preview" columns={previewColumns} rows={rows} keyOf={rowLocation} />
 );
-
-interface RowProblem {
-  row: AudienceRow;
-  result?: { reason: string };
-}
-
-const describeRowProblem = ({ row, result }: RowProblem) => toSentence(row.error || (result?.reason ?? ""));
-
-const problemColumns: Column<RowProblem>[] = [
-  {
-    key: "line",
-    title: "Line",
-    number: true,
-    render: ({ row }) => rowLocation(row),
-    saved: [["line", ({ row }) => rowLocation(row)]],
-  },
-  {
-    key: "person",
-    title: "Person",
-    main: true,
-    render: ({ row }) => row.key,
-    saved: [["person", ({ row }) => row.key]],
-  },
-  { key: "reason", title: "Reason", render: describeRowProblem, saved: [["reason", describeRowProblem]] },
-];
-
-/** Rows that were rejected or have a warning, which can be saved as `file`. */
-export const RowProblems = ({ title, file, rows }: { title: string; file: string; rows: readonly RowProblem[] }) =>
-  rows.length > 0 && (
-    <Panel title={title} flush>
-      <Table caption={title} columns={problemColumns} rows={rows} keyOf={({ row }) => rowLocation(row)} file={file} />
-    </Panel>
-  );

@@ -1,53 +1,55 @@
 // Creates or updates customers from a contact list, without starting a journey.
-import { useState } from "react";
 import type { WorkspaceRoute } from "../../../routing";
-import { CliEquivalent, Button, Page, Panel, MutedText } from "../../../components";
+import { CliEquivalent, Button, Page, MutedText } from "../../../components";
 import { shellQuote } from "../../../format/shell";
-import { ListPurpose } from "../../../api/audiences/audiences";
-import style from "./lists.module.css";
-import { ImportRun } from "./import-run";
-import { FileField, ParsedFileView, useParsedFile } from "./reading";
+import type { ImportJob } from "../../../api/customers/imports";
+import { ImportFlow } from "../flow";
+import style from "../imports.module.css";
+import { type ImportState, useImport } from "../use-import";
+import { customerOutcome } from "./customer-outcome";
+import { listFile, ListView } from "./list-view";
+import { type ListOptions, useList } from "./use-list";
+
+const toOptions = (value: ListOptions) => ({ kind: { case: "customers", value } }) as const;
+
+function CustomerForm({ state, job }: { state: ImportState; job: ImportJob }) {
+  const saved = job.options?.kind.case === "customers" ? job.options.kind.value : undefined;
+  const list = useList({ job, saved, toOptions, when: state.isEditing });
+  return (
+    <>
+      <ListView job={job} list={list} consentHint="Opt-outs are recorded, and no one is resubscribed" />
+      {list.file && (
+        <div className={style.buttons}>
+          <Button look="primary" disabled={!list.isReady} onClick={() => state.review(list.options)}>
+            Review
+          </Button>
+          <MutedText>
+            {list.idQuestions.length > 0
+              ? "First choose the ID columns under Connected applications."
+              : "Nothing changes until you confirm."}
+          </MutedText>
+        </div>
+      )}
+      <CliEquivalent>{`sojourn customer import ${shellQuote(job.files[0]?.name ?? "")}${list.flags}`}</CliEquivalent>
+    </>
+  );
+}
 
 export default function ImportPage({ place }: { place: Extract<WorkspaceRoute, { page: "customer-import" }> }) {
-  const reading = useParsedFile(place.workspace, ListPurpose.IMPORT);
-  const [reviewing, setReviewing] = useState(false);
+  const state = useImport(place);
   return (
     <Page title="Import customers" named="Import customers" beside="Add or update people without starting a journey">
-      {/* Hidden rather than removed, so that the file input keeps its file. */}
-      <div className={style.form} hidden={reviewing}>
-        <Panel title="File">
-          <div className={style.stack}>
-            <FileField label="Contact list" reading={reading} />
-            {!reading.file && (
-              <MutedText>
-                Upload exports from Mailchimp, HubSpot, Shopify and Customer.io as they are. For a larger file, use the
-                command below.
-              </MutedText>
-            )}
-          </div>
-        </Panel>
-        <ParsedFileView reading={reading} consentHint="Opt-outs are recorded, and no one is resubscribed" />
-        {reading.file && (
-          <div className={style.buttons}>
-            <Button look="primary" disabled={!reading.isReady} onClick={() => setReviewing(true)}>
-              Review
-            </Button>
-            <MutedText>
-              {reading.idQuestions.length > 0
-                ? "First choose the ID columns under Connected applications."
-                : "Nothing changes until you confirm."}
-            </MutedText>
-          </div>
+      <ImportFlow
+        state={state}
+        defaults={toOptions({})}
+        file={listFile("Contact list")}
+        renderForm={(job) => <CustomerForm state={state} job={job} />}
+        outcome={(job) => customerOutcome(job, state.back)}
+      >
+        {!state.job && (
+          <MutedText>Upload exports from Mailchimp, HubSpot, Shopify and Customer.io as they are.</MutedText>
         )}
-        <CliEquivalent>{`sojourn customer import ${shellQuote(reading.upload?.name ?? "contacts.csv")}${reading.flags}`}</CliEquivalent>
-      </div>
-      {reviewing && (
-        <ImportRun
-          file={reading.request}
-          lacksConsentColumn={reading.file?.lacksConsentColumn ?? false}
-          back={() => setReviewing(false)}
-        />
-      )}
+      </ImportFlow>
     </Page>
   );
 }

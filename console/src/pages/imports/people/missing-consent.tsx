@@ -1,9 +1,8 @@
 // Says that a list has no consent column and what follows from that, and lets the user choose one.
 import { Button, Notice, SelectField } from "../../../components";
 import { formatNumber } from "../../../format/numbers";
-import type { ImportResult } from "../../../api";
 import { type AudienceColumn, ColumnRole } from "../../../api/audiences/audiences";
-import style from "./lists.module.css";
+import style from "../imports.module.css";
 
 const describeAbsence = (columns: readonly { role?: ColumnRole }[]) =>
   `${columns.some(({ role }) => role === ColumnRole.TOPIC) ? "Apart from topics, no" : "No"} consent column was found`;
@@ -59,32 +58,37 @@ export function ConsentColumnPicker({ columns, known, isMissing, choose }: Picke
   );
 }
 
-function describeReach(results: readonly ImportResult[]) {
-  const reached = results.filter(({ broadcastExclusion }) => broadcastExclusion === "").length;
-  const people = formatNumber(results.length);
-  let who = `${formatNumber(reached)} of the ${people} people`;
-  if (reached === 0) who = "nobody in the file";
-  else if (reached === results.length) who = reached === 1 ? "the person in the file" : `all ${people} people`;
+interface Reach {
+  /** The people in the accepted rows. */
+  people: bigint;
+  /** Those of them who can get broadcasts. */
+  reached: bigint;
+  /** Whether any cannot because broadcasts need consent. */
+  needsConsent: boolean;
+}
 
-  return results.some(({ broadcastExclusion }) => broadcastExclusion === "no_consent")
-    ? `and broadcasts need consent, so ${who} can get them`
-    : `so ${who} can be emailed`;
+function describeReach({ people, reached, needsConsent }: Reach) {
+  let who = `${formatNumber(reached)} of the ${formatNumber(people)} people`;
+  if (reached === 0n) who = "nobody in the file";
+  else if (reached === people) who = reached === 1n ? "the person in the file" : `all ${formatNumber(people)} people`;
+
+  return needsConsent ? `and broadcasts need consent, so ${who} can get them` : `so ${who} can be emailed`;
 }
 
 interface NoticeProps {
   columns: readonly { role?: ColumnRole }[];
-  /** The results of the accepted rows. */
-  results: readonly ImportResult[];
-  back: () => void;
+  reach: Reach;
+  /** Returns to the form, if the import has not started. */
+  back?: () => void;
 }
 
-export const MissingConsentNotice = ({ columns, results, back }: NoticeProps) => (
+export const MissingConsentNotice = ({ columns, reach, back }: NoticeProps) => (
   <Notice tone="warn">
     <div className={style.buttons}>
       <span>
-        {describeAbsence(columns)}, {describeReach(results)}.
+        {describeAbsence(columns)}, {describeReach(reach)}.
       </span>
-      <Button onClick={back}>Choose a consent column</Button>
+      {back && <Button onClick={back}>Choose a consent column</Button>}
     </div>
   </Notice>
 );

@@ -1,7 +1,7 @@
 // Lets the user correct which columns are people's names and phone numbers.
 import { MutedText, Panel, SelectField } from "../../../components";
 import { type AudienceColumn, ColumnRole } from "../../../api/audiences/audiences";
-import style from "./lists.module.css";
+import style from "../imports.module.css";
 import { assignDetail, findDetailColumn, personalDetails } from "./personal-details";
 
 interface Props {

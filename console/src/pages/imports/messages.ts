@@ -1,5 +1,5 @@
-// The file reader's messages name command-line flags. On this page, they should name its fields.
-import { toSentence } from "../../../format/states";
+// The file reader's messages name command-line flags. In the console, they should name its fields.
+import { toSentence } from "../../format/states";
 
 const adviceRewrites: [RegExp, string][] = [
   [/use --date-order day or --date-order month/, "choose the date order"],
@@ -25,10 +25,3 @@ export const rewordForConsole = (message: string) =>
   toSentence(adviceRewrites.reduce((text, [flag, field]) => text.replace(flag, field), message));
 
 export const refersToCommand = (message: string) => rewordForConsole(message).includes("the command below");
-
-/** A name for the path definition, from the name of the file. */
-export function definitionName(file: string): string {
-  const stem = file.replace(/\..*/, "").normalize("NFD").replaceAll(/\p{M}/gu, "").toLowerCase();
-  const name = stem.replaceAll(/[^a-z0-9]+/g, "_").replace(/^[^a-z]+/, "");
-  return name.slice(0, 32).replace(/_$/, "") || "imported";
-}
