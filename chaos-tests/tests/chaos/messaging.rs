@@ -10,6 +10,7 @@ mod email_content;
 mod email_links;
 mod email_opens;
 mod email_setup;
+mod email_tests;
 mod emails;
 mod members;
 mod missing_relay;

@@ -18,6 +18,7 @@ pub(super) mod audiences;
 mod conversions;
 mod copy;
 pub(super) mod draft;
+mod email_test;
 pub(super) mod experiment;
 mod migrate;
 pub(super) mod plan;
@@ -70,8 +71,11 @@ pub enum JourneyCommand {
     ///
     /// With --json, the report also includes the count for each transition.
     Report(ReportArgs),
-    /// Compare the groups of a split, and name the winner if there is one
+    /// Compare the groups of a split or the versions of an email, and name the winner if there is one
     Experiment(experiment::ExperimentArgs),
+    /// Test another version of an email, or keep the better one
+    #[command(subcommand)]
+    EmailTest(email_test::EmailTestCommand),
     /// Reactivate a deactivated journey
     Activate(ActivateArgs),
     /// Pause a journey or close it to new customers
@@ -230,6 +234,7 @@ pub(super) async fn run(
         JourneyCommand::Ready(command) => ready::run(command, global, output).await,
         JourneyCommand::Copy(args) => copy::run(&args, global, output).await,
         JourneyCommand::Experiment(args) => experiment::run(&args, global, output).await,
+        JourneyCommand::EmailTest(command) => email_test::run(command, global, output).await,
         JourneyCommand::List => list(global, output).await,
         JourneyCommand::Show(args) => {
             let response = global

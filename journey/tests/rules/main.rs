@@ -8,6 +8,7 @@ mod actions {
     mod demands;
     mod email_extras;
     mod email_signals;
+    mod email_tests;
     mod emails;
     mod emails_to_members;
     mod failed;

@@ -11,6 +11,7 @@ mod enrolment;
 mod estimates;
 mod index;
 mod lower_bounds;
+mod non_clickers;
 mod own_email;
 mod pace;
 mod review;

@@ -1,5 +1,6 @@
 //! `journey experiment`: compares the groups of a split.
 
+use super::email_test;
 use crate::exit::{CliError, Exit};
 use crate::report::goal::{definition_json, describe_goal};
 use crate::table::{Align, Table};
@@ -57,6 +58,10 @@ fn period_text(split: &str, period: &ExperimentPeriod) -> String {
         show::time(Some(period.published_at)),
         if period.current { " (current)" } else { "" }
     )];
+    if let Some(results) = &period.email_test {
+        lines.push(email_test::results_text(results));
+        return lines.join("\n");
+    }
     lines.extend(period.signal_goal.iter().map(|goal| format!("goal: {}", describe_goal(goal))));
     lines.push(groups_table(period).to_string());
 
@@ -255,6 +260,7 @@ fn to_json(experiment: &Experiment) -> Value {
             "metrics": period.metrics.iter().map(metric_json).collect::<Value>(),
             "metrics_error": non_empty_name(&period.metrics_error), "metrics_warning": non_empty_name(&period.metrics_warning),
             "winner_behind_on": period.winner_behind_on,
+            "email_test": period.email_test.as_ref().map(email_test::results_json),
         })
     });
     json!({ "split": experiment.split, "periods": periods.collect::<Value>() })

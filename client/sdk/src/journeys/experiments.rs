@@ -72,6 +72,31 @@ impl Client {
         Ok(response.await?.experiments)
     }
 
+    /// Returns a definition in which one email has another version, and stores nothing. Change the
+    /// copy, and pass the result to [`Client::publish_version`].
+    ///
+    /// # Errors
+    /// [`Code::Invalid`](crate::Code::Invalid) if there is no such email, or it cannot be tested.
+    pub async fn add_email_version(
+        &self,
+        mut request: v1::AddEmailVersionRequest,
+    ) -> Result<v1::AddEmailVersionResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call(rpc::experiments::AddEmailVersion, request).await
+    }
+
+    /// Ends the test of an email, for new customers and for those who are in the journey.
+    ///
+    /// # Errors
+    /// [`Code::NotFound`](crate::Code::NotFound) if the live version tests no email.
+    pub async fn keep_email_version(
+        &self,
+        mut request: v1::KeepEmailVersionRequest,
+    ) -> Result<v1::KeepEmailVersionResponse, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call_once(rpc::experiments::KeepEmailVersion, request).await
+    }
+
     /// Publishes a version for `share` percent of the customers who enter. The others keep getting
     /// the version that was live. Call it again to change the share; 100 completes the rollout.
     ///

@@ -1,6 +1,7 @@
 //! Every ready journey compiles without warnings and passes its own tests, with every source.
 
 use super::*;
+use sojourn_journey::language::email_test::edit::{self, NewVersion};
 
 /// Signals with the kinds of fields that the Signals page offers: nested, quoted, in cents and as text.
 const OWN_SHOP: &str = r#"
@@ -96,6 +97,24 @@ fn a_shop_with_signals_of_its_own() {
 #[test]
 fn signals_without_any_optional_field() {
     assert_supports(&workspace(&[], BARE), &Vec::from_iter(names()));
+}
+
+#[test]
+fn every_email_of_a_ready_journey_can_be_tested() {
+    let workspace = workspace(&[], BARE);
+    for name in names() {
+        let original = draft(&workspace, name, &[]);
+        let (journey, _) = compile(&original);
+        for email in journey.actions().filter(|action| action.kind.word() == "email") {
+            let found = edit::find_email(&original.text, &email.place).expect(&email.place);
+            let new = NewVersion { test: "trial", template: None, subject: None };
+            let (text, _) = edit::add_version(&original.text, &found.place, new).expect("a copy");
+
+            let kept = edit::keep_version(&text, "", "trial", "a").expect("a version");
+            assert_eq!(kept.text, original.text);
+            assert_tests_pass(&Draft { text, ..draft(&workspace, name, &[]) });
+        }
+    }
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! The Experiments service, which reports on splits from the shards' counters, and on their metrics
 //! and signal goals from history.
 
+mod email_revenue;
+mod email_test;
 mod metrics;
 mod register;
 mod signal_goal;
@@ -8,11 +10,11 @@ mod signal_goal;
 pub(crate) use register::register;
 
 use crate::paths::PathsService;
+use email_test::TestedEmails;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::split::period_to_proto;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::reports::experiment::{self, PeriodResults};
-use sojourn_journey::reports::tally::Tally;
 use sojourn_node_journeys::journeys::{figures, find_published};
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::fields::validate_workspace;
@@ -50,13 +52,23 @@ impl ExperimentsService {
         }
 
         let (counters, _) = figures::exact_counters(&self.api, &call, space, &journey.name).await?;
-        let mut experiments: Vec<_> =
-            names.into_iter().map(|name| report(space, &journey, name, &counters)).collect();
+        let emails = TestedEmails { api: &self.api, space, journey: &journey, counters: &counters };
+        let mut experiments: Vec<_> = names.into_iter().map(|name| report(&emails, name)).collect();
+        let revenue_call = (!request.skip_metrics).then_some((&self.paths, &call));
+        emails.add_results(revenue_call, &mut experiments).await;
         if !request.skip_metrics {
             metrics::add_results(&self.paths, &call, space, journey.clone(), &mut experiments)
                 .await?;
         }
         Ok(v1::GetExperimentsResponse { experiments })
+    }
+
+    pub(super) async fn sum_email_revenue(
+        &self,
+        call: CallContext,
+        request: v1::SumEmailRevenueRequest,
+    ) -> Result<v1::SumEmailRevenueResponse, Status> {
+        email_revenue::sum(&self.paths, call, request).await
     }
 }
 
@@ -77,13 +89,19 @@ fn unknown_split_error(journey: &str, names: &BTreeSet<&str>) -> Status {
     with_reason(Code::NotFound, "not_found", text)
 }
 
-fn report(space: &str, journey: &JourneyView, name: &str, counters: &Tally) -> v1::Experiment {
-    let counted = readable_versions(journey).map(|(version, compiled)| {
+fn report(emails: &TestedEmails<'_>, name: &str) -> v1::Experiment {
+    let TestedEmails { space, journey, counters, .. } = *emails;
+    let with_counts = |&(version, compiled)| {
         let mut splits = counters.total(space, &journey.name, version).splits;
         (version, compiled, splits.remove(name).unwrap_or_default())
-    });
-    let mut periods: Vec<_> = experiment::results_by_period(name, counted)
-        .into_iter()
+    };
+    let content = |version| emails.versions(name, version).into_iter().map(|email| email.content);
+
+    // An edit to a tested email starts a new period.
+    let with_split = readable_versions(journey).filter(|(_, own)| own.split(name).is_some());
+    let mut periods: Vec<_> = Vec::from_iter(with_split)
+        .chunk_by(|one, next| content(one.0).eq(content(next.0)))
+        .flat_map(|versions| experiment::results_by_period(name, versions.iter().map(with_counts)))
         .map(|period| describe_period(journey, period))
         .collect();
     for period in &mut periods {

@@ -1,4 +1,4 @@
-//! Registers the RPC for experiment reports.
+//! Registers the RPCs for experiment reports.
 
 use super::ExperimentsService;
 use crate::paths::PathsService;
@@ -9,5 +9,6 @@ pub(crate) fn register(registry: &mut Registry<'_>, paths: PathsService) {
     let api = registry.api.clone();
     rpcs!(registry, ExperimentsService { api, paths } => experiments {
         Get => ExperimentsService::get, Receiver, ReportsRead, limit MAX_SMALL_MESSAGE_BYTES;
+        SumEmailRevenue => ExperimentsService::sum_email_revenue, Receiver, NodesOnly;
     });
 }

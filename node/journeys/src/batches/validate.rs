@@ -57,7 +57,7 @@ pub(crate) fn authorize_sending(
     require_permission(api, call, rpc, workspace, &needed)
 }
 
-fn require_permission(
+pub(crate) fn require_permission(
     api: &ApiContext,
     call: &CallContext,
     rpc: &'static str,

@@ -29,7 +29,7 @@ pub(super) fn listed(edited: Option<&v1::EditedEmails>) -> &[v1::JourneyEmail] {
 }
 
 /// Checks the edits in a request.
-pub(super) fn check_request(
+pub(crate) fn check_request(
     api: &ApiContext,
     edited: Option<&v1::EditedEmails>,
 ) -> Result<(), Status> {
@@ -146,10 +146,17 @@ impl WantedEmails {
         edited: Option<&v1::EditedEmails>,
     ) -> WantedEmails {
         let library = api.actions.templates(workspace).with_edited_emails(listed(edited));
+        let mut names = templates::used_by_journey(journey, &library);
+        // The copy of a template brings the copies of its language variants.
+        let is_new = |name: &str| api.actions.templates(workspace).get(name).is_none();
+        let variants = library.edited().iter().map(|edit| edit.name.clone());
+        let variants = variants.filter(|name| names.contains(split_name(name).0) && is_new(name));
+        names.extend(Vec::from_iter(variants));
+
         WantedEmails {
             workspace: workspace.to_owned(),
             journey: journey.name.clone(),
-            names: templates::used_by_journey(journey, &library),
+            names,
             edits: edited.map(|_| library.edited().to_vec()),
         }
     }

@@ -62,7 +62,7 @@ impl MessageAction {
 }
 
 /// One of an action's keys, as it is written.
-fn written_key(action: &Action, name: &str) -> Option<String> {
+pub(crate) fn written_key(action: &Action, name: &str) -> Option<String> {
     let Body::Map(keys) = &action.body else { return None };
     match keys.get(name)? {
         Body::Text(text) => Some(text.source.clone()),

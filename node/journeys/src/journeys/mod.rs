@@ -10,7 +10,7 @@ mod date_warnings;
 pub mod days;
 pub(crate) mod delete;
 pub mod drafts;
-mod emails;
+pub(crate) mod emails;
 pub mod endpoints;
 pub mod entry_caps;
 pub mod figures;
