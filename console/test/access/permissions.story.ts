@@ -176,8 +176,8 @@ async function navigation(user: User) {
 test("a Standard user can open every page without an error, and sees no administration", async () => {
   const user = await logIn("standard");
   const seen = await visitAll(user, "standard");
-  expect(await navigation(user)).toEqual(expect.arrayContaining(["Records", "Customers", "Tasks"]));
-  expect(await navigation(user)).not.toContain("Cluster");
+  expect(await navigation(user)).toEqual(expect.arrayContaining(["Activity", "Customers", "Tasks"]));
+  expect(seen.get("/settings/endpoints")).not.toContain("Cluster");
   expect(seen.get("/cluster")).toContain("You don’t have access");
   expect(seen.get("/settings/audit")).toContain("You don’t have access");
   expect(seen.get("/")).toContain("Conversion rate");
@@ -192,8 +192,10 @@ test("a Developer can open every page without an error, and sees neither custome
   const user = await logIn("developer");
   const seen = await visitAll(user, "developer");
   const pages = await navigation(user);
-  expect(pages).toEqual(expect.arrayContaining(["Journeys", "Signals", "Integrations"]));
-  for (const hidden of ["Records", "Customers", "Tasks", "Inbox", "Cluster"]) expect(pages).not.toContain(hidden);
+  expect(pages).toEqual(expect.arrayContaining(["Journeys", "Signals"]));
+  expect(seen.get("/settings/endpoints")).toContain("Integrations");
+  expect(seen.get("/settings/endpoints")).not.toContain("Cluster");
+  for (const hidden of ["Activity", "Customers", "Tasks", "Test emails"]) expect(pages).not.toContain(hidden);
   expect(seen.get("/executions")).toContain("executions.read");
   expect(seen.get("/paths#view=customers")).toContain("executions.read");
   expect(seen.get("/paths#view=map")).not.toMatch(/Bottlenecks\s*Customers/);
@@ -206,7 +208,7 @@ test("a Developer can open every page without an error, and sees neither custome
   // The canvas is drawn although the journey's metrics are out of reach.
   await user.open("/w/default/journeys/welcome");
   await user.page.locator("[data-steps] [data-kind=wait]").first().waitFor();
-  await user.button("Stages").click();
+  await user.open("/w/default/journeys/welcome#as=drawing");
   await user.page.locator(".react-flow__node").getByText("New").waitFor();
   await saveScreenshot(user, "developer-canvas");
 });

@@ -267,6 +267,7 @@ test("Home compares last month's revenue and subscribers with the month before",
   await choose("ann", "unsubscribed");
   await advanceToNextMonth(shop, 3);
 
+  await page.clock.setSystemTime(calendar.now());
   await user.open("/");
   await user.pick("Period", "Last month");
   const tile = (title: string) => page.getByText(title, { exact: true }).locator("..");

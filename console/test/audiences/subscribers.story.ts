@@ -33,7 +33,7 @@ async function emailsTo(api: Api, address: string) {
 /** Returns the URL of the form's page. */
 async function createForm(user: User): Promise<string> {
   const { page } = user;
-  await user.navigateTo("Customers", "Sign-up forms");
+  await user.navigateTo("Sign-up forms");
   await button(page, "New sign-up form…").click();
   await fillField(page, "Title", "Garden news");
   await fillField(page, "What people agree to", "Send me <b>tips</b> & offers.");

@@ -42,7 +42,7 @@ test("rates and “Did not open” count only the readers who agreed to tracking
 
   await user.open(`/w/${workspace}/customers#email=cy@example.com`);
   await user.sees("Opens and clicks are not tracked, because they have not agreed.");
-  await user.button("Allow tracking…").click();
+  await user.pick("Change consent", "Allow tracking…");
   await user.button("Record agreement").click();
   await user.sees("Opens and clicks are tracked, because they agreed.");
   await saveScreenshot(user, "tracking-customer");

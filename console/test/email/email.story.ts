@@ -94,7 +94,7 @@ test("a template is previewed for a customer as the server renders it, and a tes
   await user.click(user.button("Send test…"));
   await user.type("kim@example.com");
   await user.click(user.button("Send test email"));
-  await user.click(user.link("Open it in the inbox"));
+  await user.click(user.link("Open it under Test emails"));
   await user.click(user.button("Leave for now"));
   await user.page.getByRole("link", { name: /News from Oslo.*kim@example.com.*Test/ }).waitFor();
   await htmlPart(user).getByText("Hi Ann<b>,").waitFor();
@@ -330,7 +330,7 @@ test("the inbox shows a journey's email, finds it by recipient and links to the 
   const workspace = `inbox-${runId}`;
   await publish(api, newsJourney, "Ada", workspace);
   const user = await visit(workspace, "");
-  await user.click(user.link("Inbox"));
+  await user.click(user.link("Test emails"));
   await user.sees("No email yet");
   await sendIssue(workspace, "ann@example.com", 1);
   await sendIssue(workspace, "bob@example.com", 2);
@@ -354,13 +354,13 @@ test("support unsubscribes and resubscribes a customer, and the timeline says wh
   const user = await visit(workspace, "customers#email=ann@example.com");
   const consent = user.page.getByRole("region", { name: "Consent" });
   await consent.getByText("Never asked", { exact: true }).waitFor();
-  await user.click(user.button("Unsubscribe…"));
+  await user.pick("Change consent", "Unsubscribe…");
   await user.click(user.button("Unsubscribe customer"));
   await consent.getByText("Unsubscribed", { exact: true }).waitFor();
   await sendIssue(workspace, "ann@example.com", 2);
   await user.sees(/skipped: .*unsubscribed/);
 
-  await user.click(user.button("Resubscribe…"));
+  await user.pick("Change consent", "Resubscribe…");
   expect(await user.button("Resubscribe customer").isDisabled()).toBe(true);
   await user.page.getByLabel("The customer has asked").check();
   expect(await user.accessibilityViolations()).toEqual([]);
@@ -465,7 +465,8 @@ test("a topic is defined in the settings, and support unsubscribes a customer fr
 
   await user.click(user.link("Customers"));
   await user.click(user.link("ann@example.com"));
-  await user.click(user.button("Change topics…"));
+  await user.sees("Weekly news");
+  await user.pick("Change consent", "Change topics…");
   await user.page.getByLabel("Weekly news").uncheck();
   await user.click(user.button("Save topics"));
   await user.sees(/^Unsubscribed$/);

@@ -26,7 +26,7 @@ const pages = {
   "From sign-up to first order": `${basePath}/journeys/welcome/edit#at=confirmed&try=1`,
   "New journey": `${basePath}/draw`,
   "Welcome series": `${basePath}/new-journey/welcome_series`,
-  Records: `${basePath}/executions#journey=loan&visited=applied&colour=red`,
+  Activity: `${basePath}/executions#journey=loan&visited=applied&colour=red`,
   "Export history": `${basePath}/records/export`,
   "Ada Lovelace": `${basePath}/customers#email=ada@example.com`,
   Customers: `${basePath}/customers`,
@@ -34,7 +34,7 @@ const pages = {
   "Email templates": `${basePath}/templates`,
   welcome: `${basePath}/templates/welcome`,
   "Transactional email": `${basePath}/transactional`,
-  Inbox: `${basePath}/inbox`,
+  "Test emails": `${basePath}/inbox`,
   "Suppression list": `${basePath}/suppressions`,
   Tasks: `${basePath}/tasks`,
   Imports: `${basePath}/imports`,
@@ -43,6 +43,7 @@ const pages = {
   "Signal catalogue": `${basePath}/signals/types`,
   "Live feed": `${basePath}/signals/live`,
   "Unmatched signals": `${basePath}/signals`,
+  Integrations: `${basePath}/integrations`,
   "Incoming webhooks": `${basePath}/hooks`,
   Cluster: "/cluster#shard=1",
   Settings: `${basePath}/settings/endpoints#at=scoring`,
@@ -93,7 +94,7 @@ test("the navigation fits the window, and menus and pickers work with the keyboa
   const user = await User.create(browser, inject("console"), { width: 1440, height: 900 });
   const { page } = user;
   await user.open(`${basePath}/executions`);
-  await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Records" }).waitFor();
+  await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name: "Activity" }).waitFor();
   const overflows = (nav: Element) => [nav, ...nav.children].some((part) => part.scrollHeight > part.clientHeight);
   expect(await page.getByRole("navigation", { name: "Pages" }).evaluate(overflows)).toBe(false);
 
@@ -112,7 +113,7 @@ test("the navigation fits the window, and menus and pickers work with the keyboa
 
   // The size check must see through scaling, or it would pass any zoomed canvas.
   await page.getByRole("heading", { level: 1 }).evaluate((title) => (title.style.transform = "scale(0.5)"));
-  expect(await page.evaluate(findSmallText, 12)).toEqual(["small text: 10.0 px in h1: Records"]);
+  expect(await page.evaluate(findSmallText, 12)).toEqual(["small text: 10.0 px in h1: Activity"]);
   expect(user.errors).toEqual([]);
 });
 
@@ -134,7 +135,7 @@ test("everything is reachable by keyboard, and the focus is always visible", asy
     expect(seen, `the focus at ${name}`).toBe(true);
     names.push(name);
   }
-  expect(names).toEqual(expect.arrayContaining(["Skip to content", "Cluster", "Move…", "Pause…", "Stop…"]));
+  expect(names).toEqual(expect.arrayContaining(["Skip to content", "Settings", "Move…", "Pause…", "Stop…"]));
   await user.button("Move…").focus();
   await user.page.keyboard.press("Enter");
   await user.page.getByRole("dialog").waitFor();
@@ -241,8 +242,8 @@ test("a page is downloaded when its link gets the focus, and a failed download o
   const { page } = user;
   const files = recordFiles(user);
   const hasClusterPage = () => files.some((url) => url.includes("/assets/cluster-"));
-  await user.open(`${basePath}/tasks`);
-  await page.getByRole("heading", { level: 1, name: "Tasks" }).waitFor();
+  await user.open(`${basePath}/settings/limits`);
+  await page.getByRole("heading", { level: 1, name: "Settings" }).waitFor();
   expect(hasClusterPage()).toBe(false);
 
   // After an upgrade, the server no longer has the files that an open console knows.

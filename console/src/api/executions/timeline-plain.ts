@@ -102,9 +102,12 @@ function describeTagging(attributes: Uint8Array): string {
   return changes.filter(Boolean).join(". ") || "Tags changed";
 }
 
-/** Whether only time has passed. A message that this led to has a line of its own once it is attempted. */
-export const isUneventfulTimer = ({ sourceKind, effects }: TimelineItem) =>
-  sourceKind === "clock" && effects.every(({ tone }) => tone === "plain" || tone === "quiet");
+/** Whether a timer only moved or ended a journey. An email that it sent has a line of its own. */
+export function isUneventfulTimer({ sourceKind, effects, entries }: TimelineItem): boolean {
+  const events = entries.flatMap(({ parts }) => parts).flatMap((part) => part.events);
+  const hasOtherAction = events.some(({ what }) => what.case === "action" && what.value.kind !== "email");
+  return sourceKind === "clock" && !hasOtherAction && effects.every(({ tone }) => tone === "plain" || tone === "quiet");
+}
 
 export function plainTimelineItems(
   entries: readonly TimelineEntry[],

@@ -19,6 +19,7 @@ import {
   useRead,
 } from "../../api";
 import { alertTitle, alertRoute, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
+import { useCan } from "../../api/access/can";
 import { Tasks } from "../../api/executions/tasks";
 import { useCorrections } from "../../api/journeys/corrections";
 import { useTitleLookup } from "../../api/journeys/titles";
@@ -58,7 +59,7 @@ function countFailuresByEndpoint(executions: readonly Execution[]): Map<string, 
 }
 
 function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | undefined): AttentionIssue[] {
-  const incidents = useCount(workspace, { incident: ["yes"] }).data;
+  const { data: incidents, error: incidentsError } = useCount(workspace, { incident: ["yes"] });
   const stalled = useCount(workspace, { ...inProgressFilter, stalled: ["yes"] }).data;
   const failed = useApiQuery(
     ["incidents", workspace],
@@ -72,6 +73,8 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
   const alerts = useFiringAlerts(workspace);
   const titles = useTitleLookup(workspace, stalledJourneys(alerts.data?.alerts ?? []));
   const corrections = useCorrections(workspace);
+  const seesRecords = useCan("executions.read");
+  const seesReports = useCan("reports.read");
   const issues: AttentionIssue[] = (cluster ? clusterProblems(cluster) : []).map(
     ({ text, advice, grave, node, shard }) => ({
       key: text,
@@ -167,6 +170,24 @@ function useAttentionIssues(workspace: string, delivery: EmailDeliveryMode | und
       title: `${late === tasks?.tasks.length && tasks.more ? `${late}+ tasks` : pluralise(late, "task")} overdue`,
       detail: "Customers may be waiting on these",
     });
+  }
+  // An empty panel must mean that all is well.
+  const unread = [
+    {
+      key: "incidents unread",
+      what: "Incidents",
+      to: { page: "executions", filter: { incident: ["yes"] } },
+      error: seesRecords && !incidents && incidentsError,
+    },
+    {
+      key: "alerts unread",
+      what: "Alerts",
+      to: { page: "alerts" },
+      error: seesReports && !alerts.data && alerts.error,
+    },
+  ] satisfies { key: string; what: string; to: Route; error: unknown }[];
+  for (const { key, what, to, error } of unread) {
+    if (error) issues.push({ key, tone: "warn", to, title: `${what} could not be checked`, detail: error.title });
   }
   return issues;
 }

@@ -13,7 +13,9 @@ const row = (label: string, revenue: number, before: number, kind = CardHeadingK
 });
 
 function rank(...rows: ReturnType<typeof row>[]) {
-  const columns = Array.from({ length: 7 }, () => ({}));
+  const columns = ["Sent", "Opened", "Clicked", "Bounced", "Unsubscribed", "Conversions", "Revenue"].map((label) => ({
+    label,
+  }));
   return withRankedEmailRows(card, create(CardResultSchema, { rows, columns })).rows;
 }
 

@@ -11,12 +11,8 @@ import {
 import { CardCellSchema, CardRowSchema } from "../../../api/generated/sojourn/v1/dashboards_pb";
 import { isTimeAxis } from "./cards";
 
-/** It follows the number sent, four rates and the conversions. */
-const REVENUE_COLUMN = 6;
-
 const isNamed = ({ heading }: CardRow) => heading?.kind === CardHeadingKind.VALUE;
 const isBroadcast = ({ heading }: CardRow) => heading?.label.startsWith("broadcast.") === true;
-const revenueOf = ({ cells }: CardRow) => cells[REVENUE_COLUMN]?.value ?? 0;
 
 /** Rates cannot be added, so their cells stay empty. */
 function sumCells(cells: readonly (CardCell | undefined)[]): CardCell {
@@ -40,6 +36,8 @@ function withSubtotal(label: string, rows: CardRow[], { columns }: CardResult): 
 export function withRankedEmailRows(card: Card, result: CardResult): CardResult {
   if (card.type !== "emails" || !card.variable || isTimeAxis(card.by)) return result;
 
+  const revenueColumn = result.columns.findIndex(({ label }) => label === "Revenue");
+  const revenueOf = ({ cells }: CardRow) => cells[revenueColumn]?.value ?? 0;
   const named = result.rows.filter(isNamed).toSorted((a, b) => revenueOf(b) - revenueOf(a));
   const others = result.rows.filter((row) => !isNamed(row));
   const journeys = named.filter((row) => !isBroadcast(row));
