@@ -70,16 +70,17 @@ async fn a_path_report_without_a_currency_keeps_to_one() -> Result<()> {
     }
     let report = async |names: &str| {
         let response = client.path_report(names, r#"{"measure": "event.amount"}"#, Paths::All);
-        anyhow::Ok(serde_json::from_str::<Value>(&response.await?.report)?)
+        let response = response.await?;
+        anyhow::Ok((response.currency, serde_json::from_str::<Value>(&response.report)?))
     };
 
-    let totals = report("totals").await?;
-    ensure!(totals["value"]["sum"] == 25.0, "the most common currency: {totals}");
-    ensure_contains(&report("totals,warnings").await?.to_string(), "they add up to 700 JPY")?;
+    let (currency, totals) = report("totals").await?;
+    ensure!(currency == "EUR" && totals["value"]["sum"] == 25.0, "{currency}: {totals}");
+    ensure_contains(&report("totals,warnings").await?.1.to_string(), "they add up to 700 JPY")?;
 
     run(&server, "signal meaning currency jpy").await?;
     until("the main currency applies", Duration::from_secs(30), async || {
-        Ok((report("totals").await?["value"]["sum"] == 700.0).then_some(()))
+        Ok((report("totals").await?.1["value"]["sum"] == 700.0).then_some(()))
     })
     .await
 }

@@ -6,43 +6,48 @@ use serde_json::{Map, Value};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_paths::report::types::WarningRow;
 use sojourn_proto::v1;
-use tonic::{Code, Status};
+use tonic::Status;
 
 /// The warning of a report that adds up several currencies. Its name lists them, the most common
 /// first.
 pub(crate) const MIXED_CURRENCIES_KIND: &str = "mixed_currencies";
 
-/// Adds a currency to a request whose report would otherwise add up several.
+/// If any of these requests would add up several currencies, adds one to all that add up money, so
+/// that their results can be compared.
 ///
 /// # Errors
-/// The paths cannot be read. An invalid request is left for the report itself to refuse.
+/// The paths cannot be read. An invalid request is left for its own report to refuse.
 pub(super) async fn select_currency(
     api: &PathsService,
     call: &CallContext,
     space: &str,
-    request: &mut v1::PathReportRequest,
+    requests: &mut [v1::PathReportRequest],
 ) -> Result<(), Status> {
-    if !parse_query(&request.config).is_ok_and(|query| query.may_mix_currencies()) {
+    let mut about_money = Vec::from_iter(requests.iter_mut().filter(|request| {
+        parse_query(&request.config).is_ok_and(|query| query.may_mix_currencies())
+    }));
+    if about_money.is_empty() {
         return Ok(());
     }
 
-    let report = with_warnings(&request.report);
-    let trial = v1::PathReportRequest { workspace: space.to_owned(), report, ..request.clone() };
-    let response = match reports::report(api, call, trial).await {
-        Ok(response) => response,
-        Err(status) if matches!(status.code(), Code::InvalidArgument | Code::NotFound) => {
-            return Ok(());
-        }
-        Err(status) => return Err(status),
-    };
+    let trials = about_money.iter().map(|request| v1::PathReportRequest {
+        report: with_warnings(&request.report),
+        ..v1::PathReportRequest::clone(request)
+    });
+    let trials = v1::PathReportsRequest { workspace: space.to_owned(), reports: trials.collect() };
+    let results = reports::reports(api, call, trials, &[]).await?.results;
 
     let view = api.catalog.newest_view();
     let main_currency = view.workspace_or_empty(space).purchase_rules.main_currency();
-    if let Some(currency) = choose_currency([&response], main_currency.as_slice())
-        && let Ok(mut config) = serde_json::from_str::<Map<String, Value>>(&request.config)
-    {
-        config.insert("currency".to_owned(), currency.into());
-        request.config = Value::Object(config).to_string();
+    let responses = results.iter().filter_map(|result| result.response.as_ref());
+    let Some(currency) = choose_currency(responses, main_currency.as_slice()) else {
+        return Ok(());
+    };
+    for request in &mut about_money {
+        if let Ok(mut config) = serde_json::from_str::<Map<String, Value>>(&request.config) {
+            config.insert("currency".to_owned(), currency.as_str().into());
+            request.config = Value::Object(config).to_string();
+        }
     }
     Ok(())
 }

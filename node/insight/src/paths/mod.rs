@@ -36,7 +36,6 @@ pub(crate) use table::{
     Purchase, REQUIRED_EMAIL_FIELD, for_each_goal_case,
 };
 
-use crate::limits;
 use currencies::select_currency;
 use disclosure::authorize_report;
 use prost::Message as _;
@@ -187,7 +186,8 @@ impl PathsService {
         let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
             Box::pin(async move {
-                select_currency(&api, &call, &workspace, &mut request).await?;
+                select_currency(&api, &call, &workspace, std::slice::from_mut(&mut request))
+                    .await?;
                 reports::report(&api, &call, request).await
             })
         })
@@ -206,9 +206,7 @@ impl PathsService {
         let workspace = space.clone();
         run_resumable(self, &call, &space, request.encode_to_vec(), move |api| {
             Box::pin(async move {
-                for one in request.reports.iter_mut().take(limits::MAX_REPORTS_PER_REQUEST) {
-                    select_currency(&api, &call, &workspace, one).await?;
-                }
+                select_currency(&api, &call, &workspace, &mut request.reports).await?;
                 reports(&api, &call, request, &[]).await
             })
         })

@@ -245,6 +245,7 @@ async fn attach_log(
         missing_shards: coverage.missing_shards,
         dropped: 0,
         journey,
+        currency: question.query.currency.clone().unwrap_or_default(),
     };
     Ok(LoadedReport { log, question, response, shown })
 }
