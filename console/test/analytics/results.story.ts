@@ -128,11 +128,11 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
   const headline = page.getByText("Revenue from emails").locator("..");
   await expectTexts(headline, matching(/€90\.00 and £7\.00 €50\.00 and £7\.00 of it after sending only vs €0\.00/));
   await expectTexts(revenue.locator("tbody tr"), [
-    "Welcome 3 €50.00 and £7.00 –",
-    "All journeys 3 €50.00 and £7.00 –",
-    "Broadcast “Sale” 1 €40.00 –",
-    "All broadcasts 1 €40.00 –",
-    "All emails 4 €90.00 and £7.00 –",
+    "Welcome 3 €50.00 and £7.00",
+    "All journeys 3 €50.00 and £7.00",
+    "Broadcast “Sale” 1 €40.00",
+    "All broadcasts 1 €40.00",
+    "All emails 4 €90.00 and £7.00",
   ]);
   await expectTexts(page.getByText("Share of sales").locator(".."), matching(/48% of €189\.00 in sales/));
   await user.sees("Your 5 paid orders came to €189.00 and £7.00 after refunds.");
@@ -197,7 +197,7 @@ test("revenue agrees on every page, reads no history, and opens its orders", opt
     orders.locator("tbody tr"),
     matching(/^B2 Cancelled .*€0\.00 €500\.00 not counted$/, /^B1 .*“Sale”/),
   );
-  await orders.getByText("1 paid order, €40.00 spent, €40.00 on average").waitFor();
+  await orders.getByText("1 paid order, €40.00 spent", { exact: true }).waitFor();
   await checkAppearance(user, "results-customer");
 
   await user.open(`/w/${workspace}/signals/types`);

@@ -129,7 +129,7 @@ test("a journey emails current and future members of an audience of Pro customer
   await fillField(page, "Customer", address("newcomer"));
   await user.sees(/newcomer@example.com is not a member.*not enough history.*Joins on/);
   await checkAccessibility(user, "audience");
-  await user.button("Why is ann@example.com a member?").click();
+  await fillField(page, "Customer", address("ann"));
   await user.sees(/ann@example.com is a member.*came from saving the audience/);
   const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
   const lines = (await readFile(await download.path(), "utf8")).trim().split("\r\n");

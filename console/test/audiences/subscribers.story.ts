@@ -260,7 +260,8 @@ test(
     await button(page, "Save…").click();
     await button(page, "Save audience").click();
 
-    await user.button("Why is cy@example.com a member?").click();
+    await user.link("cy@example.com").waitFor();
+    await page.getByRole("table", { name: "Members" }).waitFor();
     await user.pick("More actions", "Add tag to members…");
     await fillField(page, "Tags", "reader");
     await button(page, "Add tag").click();

@@ -177,7 +177,7 @@ function AudienceView({ place }: { place: AudienceRoute }) {
                   <MembershipExplainer workspace={workspace} name={name} typed={place.customer ?? ""} type={explain} />
                 )}
               </div>
-              {seesCustomers && <MembersPanel workspace={workspace} audience={audience} explain={explain} />}
+              {seesCustomers && <MembersPanel workspace={workspace} audience={audience} />}
               <CliEquivalent>{`sojourn audience members ${audience.name}`}</CliEquivalent>
               {dialog === "start" && <StartJourneyDialog workspace={workspace} audience={audience} close={close} />}
               {(dialog === "add" || dialog === "remove") && (

@@ -4,7 +4,6 @@ import { Link } from "../../routing";
 import { toApiError, useApiQuery } from "../../api";
 import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences/audiences";
 import {
-  Button,
   Checkbox,
   type Column,
   EmptyState,
@@ -25,7 +24,6 @@ import { OperationError } from "../../format/api-error";
 import { formatMoney } from "../../format/money";
 import { toDate } from "../../format/times";
 import style from "./audiences.module.css";
-import { WHY_INPUT_NAME } from "./why";
 
 const pageSize = 50;
 
@@ -87,10 +85,9 @@ function MemberExport({ workspace, name }: { workspace: string; name: string }) 
 interface MembersPanelProps {
   workspace: string;
   audience: Audience;
-  explain: (customer: string) => void;
 }
 
-export function MembersPanel({ workspace, audience: { name, revision, members }, explain }: MembersPanelProps) {
+export function MembersPanel({ workspace, audience: { name, revision, members } }: MembersPanelProps) {
   // A page token expires when the audience is edited.
   const pager = usePager(String(revision));
   const from = pager.token;
@@ -120,27 +117,12 @@ export function MembersPanel({ workspace, audience: { name, revision, members },
       title: "Consent",
       render: (row) => <MutedText>{describeMissingConsent(row.consent?.state)?.label ?? consentLabel(row)}</MutedText>,
     },
-    {
-      key: "why",
-      title: "Explanation",
-      silent: true,
-      render: (row) => (
-        <Button
-          small
-          look="quiet"
-          aria-label={`Why is ${row.identifiers[0]?.value} a member?`}
-          onClick={() => {
-            explain(customerKey(row).replace(/^email=/, ""));
-            document.querySelector<HTMLElement>(`[name="${WHY_INPUT_NAME}"]`)?.focus();
-          }}
-        >
-          Why
-        </Button>
-      ),
-    },
   ];
-  const hasBuyers = read.data?.items.some(({ spent }) => spent !== undefined);
-  const shownColumns = columns.filter(({ key }) => hasBuyers || key !== "spent");
+  const hasValues: Record<string, boolean | undefined> = {
+    spent: read.data?.items.some(({ spent }) => spent !== undefined),
+    leaves: read.data?.items.some(({ leavesAt }) => leavesAt !== undefined),
+  };
+  const shownColumns = columns.filter(({ key }) => hasValues[key] !== false);
   const isEmpty = read.data?.items.length === 0 && from === "";
   return (
     <Panel title="Members" flush beside={!isEmpty && <MemberExport workspace={workspace} name={name} />}>

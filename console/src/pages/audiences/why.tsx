@@ -22,7 +22,6 @@ import { formatTimePhrase, toMicros, formatDateTime } from "../../format/times";
 import style from "./audiences.module.css";
 
 /** The name of the input, for buttons that fill it in. */
-export const WHY_INPUT_NAME = "explained-customer";
 
 const conditionStateStyles: Partial<Record<Condition_State, readonly [string, Tone, IconName]>> = {
   [Condition_State.HOLDS]: ["met", "good", "check"],
@@ -127,7 +126,6 @@ export function MembershipExplainer({ workspace, name, typed, type }: Membership
       <div className={style.stack}>
         <TextField
           label="Customer"
-          name={WHY_INPUT_NAME}
           placeholder="Email address, or name=value"
           hint={
             read.error?.missing

@@ -14,7 +14,7 @@ function describePurchases({ count, spent, average, currency }: PurchaseSummary)
   const orders = pluralise(count, "paid order");
   if (average === undefined) return orders;
   const money = (amount: number) => formatMoney({ amount, currency });
-  return `${orders}, ${money(spent)} spent, ${money(average)} on average`;
+  return `${orders}, ${money(spent)} spent${count > 1n ? `, ${money(average)} on average` : ""}`;
 }
 
 export default function OrdersPanel({ workspace, customer }: { workspace: string; customer: Identifier }) {

@@ -5,11 +5,11 @@ import {
   CliEquivalent,
   Button,
   Checkbox,
-  ChoiceGroup,
   EmptyState,
   Icon,
   type IconName,
   Panel,
+  Picker,
   ReadResult,
   Tag,
   Time,
@@ -103,7 +103,7 @@ export function useTimeline(
 }
 
 const filterLabels: Record<TimelineFilter, string> = {
-  all: "All",
+  all: "Everything",
   moves: "Moves",
   signals: "Signals",
   actions: "Actions",
@@ -324,10 +324,11 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
             checked={technical}
             onChange={({ target }) => setTechnical(target.checked)}
           />
-          <ChoiceGroup
+          <Picker
+            small
             label="Show"
             value={kind}
-            options={timelineFilters.map((one) => [one, filterLabels[one]] as const)}
+            options={timelineFilters.map((value) => ({ value, label: filterLabels[value] }))}
             choose={choose}
           />
         </div>
@@ -338,7 +339,7 @@ export function TimelineView({ workspace, customer, read, versions, kind, choose
           <div className={style.timeline}>
             {shown.length === 0 && (
               <EmptyState title={kind === "all" ? "No activity yet" : "No matching activity"}>
-                {kind === "all" ? "Signals, moves and actions appear here." : "Select All to see everything."}
+                {kind === "all" ? "Signals, moves and actions appear here." : "Choose Everything to see the rest."}
               </EmptyState>
             )}
             {groupByDay(shown, kind === "all").map(({ key, at, runs }) => (

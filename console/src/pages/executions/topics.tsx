@@ -76,12 +76,8 @@ function TopicState({ choice, hasEffect }: { choice: TopicChoice; hasEffect: boo
       </>
     );
   }
-  return (
-    <>
-      <Tag tone={subscribed && hasEffect ? "good" : "quiet"}>{subscribed ? "Subscribed" : "Not subscribed"}</Tag>{" "}
-      {state === ConsentState.NOT_ASKED && <MutedText>by default</MutedText>}
-    </>
-  );
+  if (state === ConsentState.NOT_ASKED) return <MutedText>{subscribed ? "on" : "off"} by default</MutedText>;
+  return <Tag tone={subscribed && hasEffect ? "good" : "quiet"}>{subscribed ? "Subscribed" : "Not subscribed"}</Tag>;
 }
 
 export function useTopics(owner: CustomerRef): TopicChoice[] {

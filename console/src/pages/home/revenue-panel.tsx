@@ -48,7 +48,9 @@ function useRows(workspace: string, { current, previous }: HomeRevenue): Row[] {
     return [...rows, { name: groupTitles[kind], label: groupTitles[kind], now, before, isSum: true }];
   };
 
-  const groups = [...groupOf("journeys"), ...groupOf("broadcasts")];
+  // The subtotal of a single group would only repeat the total.
+  const kinds = [groupOf("journeys"), groupOf("broadcasts")];
+  const groups = kinds.flat().filter(({ isSum }) => !isSum || kinds.every((rows) => rows.length > 0));
   const total: Row = {
     name: "All emails",
     label: "All emails",
@@ -88,7 +90,7 @@ function columnsOf({ current, earlier }: HomeRevenue): Column<Row>[] {
     numberColumn("Orders", ({ now }) => formatNumber(countOrders(now))),
     numberColumn("Revenue", (row) => amountCell(row, row.now, spanOf(current))),
   ];
-  if (!earlier) return columns;
+  if (!earlier || amountsOf(earlier.revenue, "credited").length === 0) return columns;
   return [
     ...columns,
     numberColumn("Period before", (row) => amountCell(row, row.before, earlier.selection.period, earlier.when)),

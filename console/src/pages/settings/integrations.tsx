@@ -96,7 +96,6 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
   const chosen = integrations.find(({ name }) => name === place.at);
   const ownHooks = hooks?.hooks.filter((hook) => !integrations.some(({ name }) => name === hook.name)) ?? [];
   const writeKeys = ownHooks.filter((hook) => hook.writeKey);
-  const ownConnections = ownHooks.filter((hook) => !hook.form);
 
   const close = () => setOpen(undefined);
   const saved = (next: SaveOutcome) => {
@@ -209,14 +208,7 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
       key: "name",
       title: "Name",
       main: true,
-      render: ({ name, writeKey }) => (
-        <Link to={{ page: writeKey ? "integrations" : "hooks", at: name }}>{humaniseId(name)}</Link>
-      ),
-    },
-    {
-      key: "kind",
-      title: "Kind",
-      render: ({ writeKey }) => (writeKey ? "Segment write key" : "Incoming webhook"),
+      render: ({ name }) => <Link to={{ page: "integrations", at: name }}>{humaniseId(name)}</Link>,
     },
     { key: "last", title: "Last delivery", render: ({ name }) => <LastDelivery activity={hooks?.activity[name]} /> },
   ];
@@ -242,14 +234,9 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
           </ReadResult>
         </Panel>
       )}
-      {read.data && ownConnections.length > 0 && (
-        <Panel title="Your own connections" flush>
-          <Table
-            caption="Your own connections"
-            columns={hookColumns}
-            rows={ownConnections}
-            keyOf={({ name }) => name}
-          />
+      {read.data && writeKeys.length > 0 && (
+        <Panel title="Segment write keys" flush>
+          <Table caption="Segment write keys" columns={hookColumns} rows={writeKeys} keyOf={({ name }) => name} />
         </Panel>
       )}
       <Panel
