@@ -7,7 +7,6 @@ use super::{Error, Plan};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-const AUDIENCE_NAME: &str = "lapsed_customers";
 const TEST_START: &str = "  - test: ";
 /// Starts a placeholder that stands for a test step's `signal` and `data`.
 const SIGNAL_PLACEHOLDER: &str = "signal ";
@@ -118,7 +117,7 @@ impl Plan<'_> {
             values.insert(format!("email.{role}"), email.name.clone());
             templates.push(email);
         }
-        let audience = self.recipe.audience.map(|text| self.write_audience(text)).transpose()?;
+        let audience = self.recipe.audience.map(|one| self.write_audience(one)).transpose()?;
         values.extend(audience.iter().map(|one| ("audience".to_owned(), one.name.clone())));
 
         let (tests, omitted) = self.write_tests(&values)?;
@@ -132,8 +131,8 @@ impl Plan<'_> {
         })
     }
 
-    fn write_audience(&self, text: &str) -> Result<Definition, Error> {
-        under_free_name(AUDIENCE_NAME, &self.workspace.audiences, |name| {
+    fn write_audience(&self, (usual_name, text): (&str, &str)) -> Result<Definition, Error> {
+        under_free_name(usual_name, &self.workspace.audiences, |name| {
             let mut values = self.values.clone();
             values.insert("audience".to_owned(), name.to_owned());
             fill(text, &values)
@@ -142,7 +141,7 @@ impl Plan<'_> {
 
     /// Returns the test file, and a sentence about each test for which no signal could be made up.
     pub(super) fn write_tests(&self, values: &Values) -> Result<(String, Vec<String>), Error> {
-        let mut sampler = Sampler::default();
+        let mut sampler = Sampler::for_product(values.get("product.name").cloned());
         let mut tests = Vec::new();
         let mut omitted = Vec::new();
         for test in select_lines(self.recipe.tests, values).split(TEST_START).skip(1) {

@@ -83,6 +83,26 @@ impl Plan<'_> {
         Ok(event)
     }
 
+    /// Makes the workspace's purchases the trigger, because only they are in the ledger.
+    pub(super) fn purchase_trigger(&mut self, role: &'static str) -> BusinessEvent {
+        let meanings = &self.workspace.meanings;
+        if meanings.purchase.is_none() && !meanings.purchase_choices.is_empty() {
+            let why =
+                "Several applications report purchases. First choose on Home which of them counts.";
+            why.clone_into(&mut self.summary.unavailable);
+        }
+        self.require(role, "order.placed", meanings.purchase.clone())
+    }
+
+    /// Makes the journey unavailable while an upgrade is unfinished.
+    pub(super) fn require_finished_upgrade(&mut self) {
+        if self.workspace.awaits_upgrade && self.is_available() {
+            let why =
+                "It needs the upgrade to be finished, with `sojourn cluster upgrade --finish`.";
+            why.clone_into(&mut self.summary.unavailable);
+        }
+    }
+
     /// Chooses an event that follows the trigger, preferably from the same application.
     pub(super) fn follow_up(
         &mut self,

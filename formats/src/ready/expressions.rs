@@ -8,7 +8,7 @@ use sojourn_proto::v1::{BusinessEvent, SignalMeaning};
 pub(super) const MAX_ITEMS: usize = 8;
 
 /// Adds parentheses if an operator beside the expression could otherwise split it.
-fn operand(expression: &str) -> String {
+pub(super) fn operand(expression: &str) -> String {
     if expression.contains("||") || expression.contains('?') {
         format!("({expression})")
     } else {

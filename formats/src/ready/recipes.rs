@@ -1,5 +1,6 @@
-//! The ten ready journeys: their files, and what each needs from a workspace.
+//! The ready journeys: their files, and what each needs from a workspace.
 
+mod orders;
 mod services;
 mod shop;
 mod software;
@@ -25,7 +26,8 @@ pub(super) struct Recipe {
     pub emails: &'static [(&'static str, &'static str)],
     /// The blocks that several of its emails share, by the name of their placeholder.
     pub shared_blocks: &'static [(&'static str, &'static str)],
-    pub audience: Option<&'static str>,
+    /// The usual name of its audience, and that audience's text.
+    pub audience: Option<(&'static str, &'static str)>,
 }
 
 /// Embeds one of a ready journey's files.
@@ -54,7 +56,7 @@ macro_rules! folder {
     };
 }
 
-pub(super) static ALL: [Recipe; 10] = [
+pub(super) static ALL: [Recipe; 13] = [
     Recipe {
         title: "Welcome series",
         description: "Greets new subscribers, however they signed up.",
@@ -71,6 +73,14 @@ pub(super) static ALL: [Recipe; 10] = [
         ..folder!("abandoned_checkout", ["first", "second"], ["items"])
     },
     Recipe {
+        title: "First-order thank-you",
+        description: "Thanks new customers for their first order, and nobody else.",
+        business: "shop",
+        applications: "Shopify, WooCommerce, Stripe or Segment",
+        prepare: orders::first_order,
+        ..folder!("first_order", ["thanks"], [])
+    },
+    Recipe {
         title: "Review request",
         description: "Asks for a review of each order, unless it was refunded.",
         business: "shop",
@@ -79,13 +89,29 @@ pub(super) static ALL: [Recipe; 10] = [
         ..folder!("review_request", ["email"], [])
     },
     Recipe {
+        title: "Reorder reminder",
+        description: "Reminds customers to order again, counting from their latest order.",
+        business: "shop",
+        applications: "Shopify, WooCommerce, Stripe or Segment",
+        prepare: orders::reorder_reminder,
+        ..folder!("reorder_reminder", ["email"], [])
+    },
+    Recipe {
         title: "Win-back",
         description: "Invites back customers who have not ordered for a while.",
         business: "shop",
         applications: "Shopify, WooCommerce or Segment",
         prepare: shop::win_back,
-        audience: Some(embed!("win_back/audience.yaml")),
+        audience: Some(("lapsed_customers", embed!("win_back/audience.yaml"))),
         ..folder!("win_back", ["first", "second"], [])
+    },
+    Recipe {
+        title: "Inactive readers",
+        description: "Asks readers who no longer click whether to stay, and unsubscribes those who don’t answer.",
+        business: "shop",
+        prepare: subscribers::inactive_readers,
+        audience: Some(("inactive_readers", embed!("inactive_readers/audience.yaml"))),
+        ..folder!("inactive_readers", ["question"], [])
     },
     Recipe {
         title: "Birthday",

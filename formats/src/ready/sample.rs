@@ -36,8 +36,9 @@ struct Requirement {
 }
 
 /// Makes up signals, and parses each expression only once.
-#[derive(Default)]
 pub(super) struct Sampler {
+    /// The name of each sample's first item, if the journey is about one product.
+    product: Option<String>,
     parsed: BTreeMap<String, Rc<Expression>>,
 }
 
@@ -49,6 +50,10 @@ struct Attempt {
 }
 
 impl Sampler {
+    pub(super) fn for_product(product: Option<String>) -> Sampler {
+        Sampler { product, parsed: BTreeMap::new() }
+    }
+
     /// A test step's `signal` and `data`; `None` if no signal was found that fits.
     ///
     /// `wishes` are separated by spaces. `FIELD=VALUE` is required if the event has the field, and a
@@ -124,7 +129,8 @@ impl Sampler {
                 return Some(Vec::new());
             }
             for list in lists {
-                options.push((list.path, vec![sample_items(&source[list.at.end..], wanted)]));
+                let items = sample_items(&source[list.at.end..], wanted, self.product.as_deref());
+                options.push((list.path, vec![items]));
             }
             self.parse(&format!("size({source})"))?
         } else {
@@ -268,7 +274,7 @@ fn raw_values(kind: FieldKind, wanted: &str) -> Vec<Value> {
 }
 
 /// A list of items with the fields that `mapping`, such as `.map(i, {"name": i.title})`, reads.
-fn sample_items(mapping: &str, count: &str) -> Value {
+fn sample_items(mapping: &str, count: &str, product: Option<&str>) -> Value {
     let call = mapping.split_once('(').and_then(|(_, call)| call.split_once(','));
     let reads = call.map(|(item, _)| field_reads(mapping, item.trim()));
     let item = |&(name, variant, price): &(&str, &str, f64)| {
@@ -287,7 +293,9 @@ fn sample_items(mapping: &str, count: &str) -> Value {
         }
         Value::Map(fields)
     };
-    Value::List(ITEMS.iter().take(count.parse().unwrap_or(1)).map(item).collect())
+    let mut items = ITEMS;
+    items[0].0 = product.unwrap_or(items[0].0);
+    Value::List(items.iter().take(count.parse().unwrap_or(1)).map(item).collect())
 }
 
 /// The key of an item that was written last in this source.

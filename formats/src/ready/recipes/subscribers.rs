@@ -54,6 +54,28 @@ fn leave_forms_to_their_own_welcomes(plan: &mut Plan<'_>) {
     plan.set_expression("other_forms", (!forms.is_empty()).then(|| format!("!({is_excluded})")));
 }
 
+pub(super) fn inactive_readers(plan: &mut Plan<'_>) -> Result<(), Error> {
+    plan.require_finished_upgrade();
+    let help = "Choose a period in which you send several emails.";
+    let days = plan.ask_days(question("days", "Days without a click", help), 180, 30..=730)?;
+    // The tests' second email is 20 days after the first, which then has to leave the period.
+    plan.set("rest", (days - 20 + days.div_ceil(100) + 1).to_string());
+    plan.use_website(true)?;
+
+    plan.describe(format!(
+        "Starts when a subscriber has had tracked emails for {days} days, without a click, a reply or an order. Opens don’t count, because mail apps load pictures by themselves."
+    ));
+    plan.describe("Asks once whether they want to stay, and unsubscribes them after 14 days.");
+    plan.describe("Keeps everyone who clicks in any email, replies or orders in the meantime.");
+    plan.describe("Also keeps everyone whose question was not sent, or not tracked.");
+    plan.describe("Offers to enrol the readers who are already inactive, once it is on.");
+    match plan.workspace.meanings.purchase.clone() {
+        Some(purchase) => plan.goal(&purchase, "21 days"),
+        None => plan.omit("There is no goal, because nothing reports purchases yet."),
+    }
+    Ok(())
+}
+
 pub(super) fn birthday(plan: &mut Plan<'_>) -> Result<(), Error> {
     let workspace = plan.workspace;
     let attribute = birthday_attribute(plan)?;

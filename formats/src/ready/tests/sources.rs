@@ -35,13 +35,17 @@ signals:
   - { type: a.won, means: { deal.won: { deal: signal.data.id } } }
 ";
 
-const FOR_ANYONE: [&str; 2] = ["welcome_series", "birthday"];
+const FOR_ANYONE: [&str; 3] = ["welcome_series", "birthday", "inactive_readers"];
+const FOR_PURCHASES: [&str; 2] = ["first_order", "reorder_reminder"];
 
-/// Checks that exactly these journeys, and those for anyone, are available, and that they work.
+/// Checks that exactly these journeys, those for anyone and, with an application, those for purchases
+/// are available, and that they work.
 fn assert_supports(workspace: &Workspace, expected: &[&str]) {
     for name in names() {
         let summary = summary(workspace, name);
-        let is_expected = FOR_ANYONE.contains(&name) || expected.contains(&name);
+        let is_expected = FOR_ANYONE.contains(&name)
+            || expected.contains(&name)
+            || (FOR_PURCHASES.contains(&name) && !expected.is_empty());
         assert_eq!(summary.unavailable.is_empty(), is_expected, "{name}: {}", summary.unavailable);
         if is_expected {
             assert_tests_pass(&draft(workspace, name, &[]));
@@ -207,6 +211,10 @@ fn the_tests_follow_the_answers() {
         &[("recipients", "everyone"), ("days", "1")],
     ));
     assert_tests_pass(&draft(&shop, "review_request", &[("days", "90")]));
+    assert_tests_pass(&draft(&shop, "first_order", &[("recipients", "everyone")]));
+    assert_tests_pass(&draft(&shop, "reorder_reminder", &[("days", "3")]));
+    assert_tests_pass(&draft(&shop, "inactive_readers", &[("days", "30")]));
+    assert_tests_pass(&draft(&shop, "inactive_readers", &[("days", "730")]));
     assert_tests_pass(&draft(&shop, "win_back", &[("days", "21")]));
     assert_tests_pass(&draft(&shop, "win_back", &[("days", "730")]));
 }
@@ -231,4 +239,36 @@ fn onboarding_can_stop_on_a_reply() {
 
     assert!(stopping.text.contains("on: email.replied"));
     assert_tests_pass(&stopping);
+}
+
+#[test]
+fn a_reorder_reminder_follows_one_product_in_any_letter_case() {
+    let name = r#"Café "No. 1" (250 g) {{ x }} $5"#;
+    for application in ["shopify", "woocommerce", "segment"] {
+        let shop = workspace(&[application], "");
+        assert_tests_pass(&draft(&shop, "reorder_reminder", &[("product", name)]));
+    }
+
+    let own = "signals: [{ type: a.ordered, means: { order.placed: { order: signal.data.id, items: signal.data.lines } } }]";
+    let tests = r#"
+tests:
+  - test: only the product starts and restarts the wait
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - { signal: a.ordered, data: { id: 1, lines: [{ name: Wool rug cleaner }] }, expect: { receipt: no_match } }
+      - { signal: a.ordered, data: { id: 2, lines: [{ name: Sofa }, { name: Wool Rug }] } }
+      - { after: 10d, signal: a.ordered, data: { id: 3, lines: [{ name: WOOL RUG }] } }
+      - { after: 10d, signal: a.ordered, data: { id: 4, lines: [{ name: Sofa }] } }
+      - { after: 19d, expect: { sent: [] } }
+      - { after: 1d, expect: { sent: [reorder_reminder_email] } }
+  - test: an order of another product gets no reminder
+    customer: { email: ada@example.com }
+    steps:
+      - { signal: email.subscribed }
+      - { signal: a.ordered, data: { id: 1, lines: [{ name: Sofa }] } }
+      - { after: 60d, expect: { sent: [] } }
+"#;
+    let draft = draft(&workspace(&[], own), "reorder_reminder", &[("product", "wool rug")]);
+    assert_tests_pass(&Draft { tests: tests.to_owned(), ..draft });
 }
