@@ -101,7 +101,7 @@ test("every ready journey is drawn as steps, in plain words", { tags: ["slow"], 
 
   const ready = createClient(ReadyJourneys, transport);
   const { journeys } = await ready.list({ workspace });
-  expect(journeys).toHaveLength(10);
+  expect(journeys).toHaveLength(13);
 
   const user = await User.create(await sharedBrowser(), inject("console"), { width: 1280, height: 800 });
   const samples: Record<string, string> = { link: "https://fern.test/more", email: "kim@fern.test" };

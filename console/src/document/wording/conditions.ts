@@ -122,6 +122,11 @@ function describeUsualRow(row: FieldCondition, wording: RuleWording): ConditionW
       opposite: "it is the subscription’s first invoice",
     };
 
+  if (field === "signal.data.clickable" && operator === "true")
+    return { statement: "its clicks are tracked", question: "are its clicks tracked" };
+  if (field === "signal.data.journey" && operator === "set")
+    return { statement: "it is from any journey or broadcast", question: "is it from any journey or broadcast" };
+
   const address = addressNames[field];
   if (address && operator === "set") return { statement: `they have ${address}`, question: `do they have ${address}` };
   if (address && operator === "not_set")
@@ -326,8 +331,22 @@ function describeSameRecord(source: string, wording: RuleWording): ConditionWord
   const { left = "", symbol, right = "" } = splitComparison(source) ?? {};
   const { vocabulary, signals = [], events = [] } = wording;
   const field = findMeantField(left, signals, vocabulary, events)?.field;
-  if (symbol !== "==" || field?.kind !== "id" || right !== `vars.${field.name}`) return undefined;
-  return { statement: `it is the same ${field.name}`, question: `is it the same ${field.name}` };
+  if ((symbol !== "==" && symbol !== "!=") || field?.kind !== "id" || right !== `vars.${field.name}`) return undefined;
+
+  const record = `${symbol === "==" ? "the same" : "another"} ${field.name}`;
+  return { statement: `it is ${record}`, question: `is it ${record}` };
+}
+
+const excludedPurchases: Partial<Record<string, string>> = { "recurring true": "a renewal", "total 0": "free" };
+
+/** `!(has(FIELD) && (FIELD) == VALUE)`, with which ready journeys leave out renewals and free invoices. */
+function describeExcludedPurchase(source: string, wording: RuleWording): ConditionWords | undefined {
+  const { vocabulary, signals = [], events = [] } = wording;
+  const [, read = "", tested = "", value] = /^!\(has\((.+)\) && (.+) == (\w+)\)$/s.exec(source) ?? [];
+  const name = findMeantField(read, signals, vocabulary, events)?.field.name;
+  const kind = excludedPurchases[`${name} ${value}`];
+  if (kind === undefined || tested !== withMeantAliases(`(${read})`, events)) return undefined;
+  return { statement: `it is not ${kind}`, question: `is it not ${kind}`, opposite: `it is ${kind}` };
 }
 
 /** The ready review request's test for the renewal of products that it has already asked about. */
@@ -369,6 +388,7 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
   if (wording.isTechnical) return comparison ?? { statement: source, question: source };
   return (
     describeSameRecord(source, wording) ??
+    describeExcludedPurchase(source, wording) ??
     comparison ??
     describeRepeatedRenewal(source) ??
     describeExclusion(source, wording) ??
@@ -403,6 +423,10 @@ function describeGroup({ match, items }: ConditionGroup, wording: RuleWording, n
     (items.length === 2 || (items.length === 3 && isNullTest(second, guard.field)));
   if (isGuard && row?.kind === "row" && row.field === guard.field && !wording.isTechnical)
     return describeRow({ ...row, includesMissing: true }, wording);
+
+  const isOfGuarded = isGuard && row?.kind === "expression" && row.source.endsWith(`!= ${guard.field}`);
+  const otherRecord = isOfGuarded && !wording.isTechnical && describeSameRecord(row.source, wording);
+  if (otherRecord) return otherRecord;
 
   const history = match === "any" && !wording.isTechnical && describeAnyHistory(items, wording);
   if (history) return history;

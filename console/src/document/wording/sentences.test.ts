@@ -214,3 +214,14 @@ test("any selection of events, types and a filter is read back as it was written
     expect(readSelection(on, where, sampleVocabulary.events), where).toEqual(selection);
   }
 });
+
+test.each([
+  [{ when: "!has(vars.order) || string(string(signal.data.id)) != vars.order" }, "it is another order"],
+  [{ where: `!(has(${orderPlaced.fields["total"]}) && (${orderPlaced.fields["total"]}) == 0)` }, "it is not free"],
+  [{ when: "vars.trigger__total > 100" }, "the total of the order that started the journey is over 100"],
+])("an order's rule with %j says which order it means", (condition, clause) => {
+  const on = "shopify.orders.create";
+  const root = { variables: { trigger__total: { from: orderPlaced.fields["total"] ?? "", on } } };
+  const sentence = triggerSentence({ on, ...condition }, { vocabulary: sampleVocabulary, root });
+  expect(sentence).toBe(`Places an order in Shopify, if ${clause}`);
+});
