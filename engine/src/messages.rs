@@ -18,6 +18,7 @@ pub(crate) use follow::{
     may_have_events, replay,
 };
 pub use smtp_reply::leading_status_codes;
+pub use sojourn_journey::customers::contact::reaction::SENT_SIGNAL;
 
 use crate::catalog::WorkspaceView;
 use crate::catalog::broadcasts::email::template_name;
@@ -35,6 +36,7 @@ use sojourn_journey::customers::broadcast::{broadcast_of_journey, journey_name};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
 use sojourn_journey::customers::contact::class::MessageClass;
 use sojourn_journey::customers::contact::message::action_at;
+use sojourn_journey::customers::contact::reaction::{CLICKABLE_FIELD, Reaction};
 use sojourn_journey::customers::contact::reader::strip_display_name;
 use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::customer::Customer;
@@ -51,8 +53,6 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-/// The signal type that conditions use to ask about sent emails.
-pub const SENT_SIGNAL: &str = "email.sent";
 /// The class of an email to a computed address that is not the customer's. It is never tracked, so
 /// email reports leave it out. Unlike staff email, it follows the customer's consent and caps, and
 /// raises signals.
@@ -171,6 +171,8 @@ pub fn build_email_signal(
     data["to"] = json!(event.to);
     if kind == SENT_SIGNAL {
         data[TRACKED_FIELD] = json!(!event.untracked);
+        data[CLICKABLE_FIELD] =
+            json!(Reaction::Click.is_reported(event.untracked, event.without_links));
     }
     if !event.template.is_empty() {
         data["template"] = json!(event.template);

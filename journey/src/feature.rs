@@ -60,6 +60,13 @@ pub enum Feature {
     FollowedRecords,
     /// The counts by day leave out runs that only block a later entry.
     UncountedBlockingRuns,
+    /// Conditions can call `earlier`, `ignored`, `first_order` and `subscriber`, and count without a
+    /// period.
+    CustomerConditions,
+    /// A signal that ends a run can start the next.
+    Restarts,
+    /// A run takes neither path after an email that could not report an open or a click.
+    UntrackedEmails,
     /// An email has several versions, of which each customer gets one.
     EmailTests,
     /// A broadcast is resent to those who did not click, or leaves out recent buyers.
@@ -99,6 +106,9 @@ impl Feature {
             Self::UncountedBlockingRuns => "leaving out runs that only block an entry",
             Self::EmailTests => "tests of an email",
             Self::BroadcastFilters => "resending to those who did not click, or leaving out buyers",
+            Self::CustomerConditions => "the new functions of conditions",
+            Self::Restarts => "`restart` in a re-entry rule",
+            Self::UntrackedEmails => "`if_untracked`",
             Self::FollowedRecords => "following a record across addresses",
         }
     }

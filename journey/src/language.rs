@@ -16,6 +16,7 @@ pub mod graph;
 pub(crate) mod lint;
 pub mod outline;
 pub mod place;
+pub(crate) mod reactions;
 pub(crate) mod reads;
 pub mod recipient_group;
 pub mod schema;

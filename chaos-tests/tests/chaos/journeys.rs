@@ -2,6 +2,7 @@
 
 mod batch_selection;
 pub mod batches;
+mod campaigns;
 mod codes;
 mod commands;
 mod deactivated;

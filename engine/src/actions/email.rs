@@ -52,6 +52,7 @@ use sojourn_email::address::parse_mailbox;
 use sojourn_email::template::brand::BrandSettings;
 use sojourn_email::template::{Library, Recipient, normalise_template_name};
 use sojourn_journey::customers::contact::class::MessageClass;
+use sojourn_journey::customers::contact::reaction::{CLICKABLE_FIELD, Reaction};
 use sojourn_journey::customers::contact::reader::EmailReader;
 use sojourn_journey::customers::contact::tracking::TRACKED_FIELD;
 use sojourn_journey::customers::member_email::reporting_journey;
@@ -190,9 +191,13 @@ pub(super) async fn run(
             // Save the result first, because the leadership may end while the `email.sent` signal
             // is being committed.
             attempt.save_result(result(delivery.clone(), detail.clone()));
-            let tracked = (TRACKED_FIELD.to_owned(), Value::Bool(!delivery.untracked));
-            delivery.signalled =
-                notify_journeys(context, attempt, SENT_SIGNAL, BTreeMap::from([tracked])).await;
+            let is_clickable =
+                Reaction::Click.is_reported(delivery.untracked, delivery.without_links);
+            let data = BTreeMap::from([
+                (TRACKED_FIELD.to_owned(), Value::Bool(!delivery.untracked)),
+                (CLICKABLE_FIELD.to_owned(), Value::Bool(is_clickable)),
+            ]);
+            delivery.signalled = notify_journeys(context, attempt, SENT_SIGNAL, data).await;
             result(delivery, detail)
         }
         Ok(Err(not_sent)) => not_sent,
@@ -367,7 +372,7 @@ fn compose(
         }
     });
 
-    let is_tracking = links.as_ref().is_some_and(|links| links.tracking);
+    let tracking = links.as_ref().filter(|links| links.tracking);
     broadcast::set_tested_subject(attempt, &mut action);
     action.utm_tags = utm_tags;
     action.web_version_url = links
@@ -391,12 +396,15 @@ fn compose(
             let local_part = compose::traceable_id(attempt.execution(), &id, level);
             parts.starts_thread = relay.replaces_message_ids();
             let return_path = &relay.from().email;
+            let tracked_html = tracking.zip(email.html.as_deref());
             Ok(ComposedEmail {
                 delivery: Delivery {
                     to: attempt.action.to.clone(),
                     class: class.unwrap_or_default().to_owned(),
                     subject: email.subject.clone(),
-                    untracked: !(is_tracking && email.html.is_some()),
+                    untracked: tracked_html.is_none(),
+                    without_links: tracked_html
+                        .is_some_and(|(links, html)| !links.has_tracked_link(html)),
                     ..rendered
                 },
                 mime: compose::encode_mime_with(email.clone(), parts, &local_part, return_path)?,

@@ -1,4 +1,4 @@
-//! Answers an audience's `subscribed(TOPIC)` from this node's catalog. Views are not rebuilt when
+//! Answers `subscribed(TOPIC)` and `subscriber()` from this node's catalog. Views are not rebuilt when
 //! the suppression list or a contact policy changes, so this reads the newest state.
 
 use super::suppressions::ConsentVersion;
@@ -7,8 +7,11 @@ use super::{Catalog, CatalogState, View};
 use sojourn_journey::customers::audience::{
     SubscriptionSource, TopicSubscription, TopicSubscriptions,
 };
+use sojourn_journey::customers::contact::consent::displayed_consent_time;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_proto::v1::{ConsentState, Suppression, SuppressionReason};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -31,6 +34,20 @@ impl LiveCatalogHandle {
         if let Some(catalog) = self.0.upgrade() {
             catalog.missed_subscription_lookups.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    /// Lets a version that has just been compiled answer `subscriber()` from the catalog.
+    pub(super) fn answering_subscriber(
+        &self,
+        workspace: &str,
+        mut compiled: Arc<CompiledJourney>,
+    ) -> Arc<CompiledJourney> {
+        if compiled.features.contains(&Feature::CustomerConditions)
+            && let Some(version) = Arc::get_mut(&mut compiled)
+        {
+            version.base.subscriptions = Some(self.subscription_source_for(workspace));
+        }
+        compiled
     }
 
     pub fn subscription_source_for(&self, workspace: &str) -> Arc<dyn SubscriptionSource> {
@@ -59,7 +76,12 @@ impl SubscriptionInputs {
         let mut definitions =
             Vec::from_iter(state.contact_policies.all().map(|policy| policy.revision));
         definitions.extend(view.workspaces.values().map(|space| space.audiences.fingerprint()));
-        let list = state.suppressions.consent_version();
+        let mut workspaces = view.workspaces.values();
+        let list = if workspaces.any(|space| space.audiences.reads_subscribers()) {
+            state.suppressions.version_with_blocks()
+        } else {
+            state.suppressions.consent_version()
+        };
         Some(SubscriptionInputs { list, definitions, missed_lookups })
     }
 
@@ -97,6 +119,27 @@ impl SubscriptionSource for CatalogSubscriptionSource {
             subscriptions.insert(choice.topic, TopicSubscription { is_subscribed, chosen_at });
         }
         Some(subscriptions)
+    }
+
+    fn newsletter(&self, customer: &Customer) -> Option<TopicSubscription> {
+        if !customer.has_subscribed_with_address() {
+            return Some(TopicSubscription { is_subscribed: false, chosen_at: None });
+        }
+        let Some(state) = self.catalog.current_state() else {
+            self.catalog.count_missed_lookup();
+            return None;
+        };
+        let policy = state.contact_policy(&self.workspace).ok()?.unwrap_or_default();
+        let is_subscribed = state.is_subscriber(&self.workspace, &policy, customer);
+
+        let chosen_at = if is_subscribed {
+            displayed_consent_time(customer)
+        } else {
+            let who = Subscriber::from_customer(customer);
+            let entries = state.suppression_entries_for(&self.workspace, &who);
+            latest_topic_choice_time(&entries, "", false)
+        };
+        Some(TopicSubscription { is_subscribed, chosen_at })
     }
 }
 

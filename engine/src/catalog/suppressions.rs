@@ -28,6 +28,8 @@ pub fn entry_key(entry: &Suppression) -> EntryKey {
 pub struct Suppressions {
     lists: Arc<BTreeMap<String, WorkspaceSuppressions>>,
     consent_version: ConsentVersion,
+    /// Unlike `consent_version`, this also changes with the entries that only block an address.
+    version_with_blocks: ConsentVersion,
 }
 
 /// Identifies a state of the entries that [can affect consent](can_affect_consent). Each default
@@ -228,6 +230,10 @@ impl Suppressions {
         self.consent_version.clone()
     }
 
+    pub(crate) fn version_with_blocks(&self) -> ConsentVersion {
+        self.version_with_blocks.clone()
+    }
+
     /// The number of entries in all workspaces.
     pub fn total(&self) -> usize {
         self.lists.values().map(|list| list.entries.len()).sum()
@@ -241,11 +247,13 @@ impl Suppressions {
     /// Removes all entries of a workspace.
     pub fn clear(&mut self, workspace: &str) {
         self.consent_version = ConsentVersion::default();
+        self.version_with_blocks = ConsentVersion::default();
         Arc::make_mut(&mut self.lists).remove(workspace);
     }
 
     /// Removes entries, and then adds or replaces others.
     pub fn apply_change(&mut self, change: SuppressionChange) {
+        self.version_with_blocks = ConsentVersion::default();
         if change.add.iter().chain(&change.remove).any(can_affect_consent) {
             self.consent_version = ConsentVersion::default();
         }

@@ -165,6 +165,7 @@ impl View {
                 .and_then(|w| w.journeys.get(name));
             let compile = |version: &_| {
                 let compiled = compile(state, workspace, &old.console_url, &to.formats, version)?;
+                let compiled = old.live_catalog.answering_subscriber(workspace, compiled);
                 let compiled = forms::rename_if_form_journey(name, compiled)?;
                 transactional::complete_if_message_journey(name, compiled)
             };

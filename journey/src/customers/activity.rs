@@ -3,6 +3,7 @@
 //! have been applied, and which emails their accounts have sent them.
 
 mod filter;
+mod recent;
 mod times;
 mod watchers;
 
@@ -88,7 +89,7 @@ pub struct Activity {
     /// The latest emails from the customer's accounts.
     pub member_emails: MemberEmailLog,
     /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and
-    /// the instance. Only the latest [`MAX_FILTERED_TIMES`] are kept.
+    /// the instance, and the times that `earlier` and `ignored` need. Only the latest [`MAX_FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
     /// The [fingerprint](ActivityWatchers::fingerprint) of the signal types and filters for which
     /// this summary has been backfilled from history, or 0 if it has not been.

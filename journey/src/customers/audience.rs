@@ -37,6 +37,8 @@ pub use notice::{
 };
 pub use quiet::{QuietChange, QuietChangeTiming};
 pub use record::{ArmedDate, AudienceKey, ChangeCause, Membership, MembershipRecord, Memberships};
-pub use subscriptions::{SubscriptionSource, TopicSubscription, TopicSubscriptions};
+pub use subscriptions::{
+    NEWSLETTER_KEY, SubscriptionSource, TopicSubscription, TopicSubscriptions,
+};
 pub use update::is_recent;
 pub(crate) use update::reveals_old_order;

@@ -16,6 +16,7 @@ pub mod new_subscriber;
 pub mod permission;
 pub mod profile;
 pub mod queue;
+pub mod reaction;
 pub mod reader;
 pub mod request;
 pub mod screen;

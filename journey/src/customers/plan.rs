@@ -177,7 +177,7 @@ pub fn plan_with_entry_caps(
     tracking::record_choice(&customer, stated, (time, moment.level), &mut change);
     remember_list_answers(&customer, stated.1, time, &mut change);
 
-    let seen = catalog.watchers().activity_from_signal(signal, time);
+    let seen = catalog.watchers().activity_from_signal(&customer.activity, signal, time);
     change.activity = seen.without_known_times(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
         // Record the time of the import. Later imports overwrite the attributes' times, so nothing

@@ -18,6 +18,7 @@ mod execution;
 pub mod future_consent;
 mod input;
 mod replay;
+mod restart;
 
 pub use changes::{Changes, DecisionPart, EventlessFate, ExecutionCursor, TurnOutcome};
 pub use context::{FetchedData, MissingData, RecordBeforeTurn, Reservation, TurnContext};
@@ -60,6 +61,8 @@ pub struct Turn {
     purpose: TurnPurpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
+    /// The entries in `planned` that depend on the end of an earlier run.
+    restarts: Vec<restart::Restart>,
     /// Set once every execution in `planned` has been asked. The rest, in `touched`, only learn
     /// that the customer record has changed.
     is_touching: bool,
@@ -198,6 +201,11 @@ fn prepare_signal(
     if plan.involves_held_journey || !changes.customer.waiting.is_empty() {
         entries::queue_for_paused_journeys(context, signal, &mut plan.parts, &mut changes);
     }
+    let restarts = if delivery.is_backfill {
+        Vec::new()
+    } else {
+        restart::plan_restarts(context, &changes.customer, signal, moment, &mut plan.parts)
+    };
     context.require_reservations(&plan.parts, moment.clock())?;
 
     changes.time_ahead = signal.time.is_some_and(|time| time > moment.at);
@@ -251,6 +259,7 @@ fn prepare_signal(
 
     let mut turn = Turn::new(TurnPurpose::Signal, changes, plan.parts);
     turn.touched = plan.touched.into_iter();
+    turn.restarts = restarts;
     if let Some(clock) = context.clock {
         turn.before_redating =
             future_consent::redate_new_consent_if_future(&mut turn.changes, clock);
@@ -337,6 +346,7 @@ impl Turn {
             purpose,
             planned: planned.into_iter(),
             touched: IntoIter::default(),
+            restarts: Vec::new(),
             is_touching: false,
             customer_override: None,
             before_release: None,
@@ -382,8 +392,18 @@ impl Turn {
     /// that earlier ones assigned.
     pub fn next_question(&mut self) -> Option<ExecutionQuestion> {
         for part in &mut self.planned {
-            if let Some(question) = ExecutionQuestion::from_plan_part(part, &mut self.changes.parts)
-            {
+            let Some(question) = ExecutionQuestion::from_plan_part(part, &mut self.changes.parts)
+            else {
+                continue;
+            };
+
+            // Catching up can keep a run alive that the rehearsal has ended.
+            let has_ended = |key: &ExecutionKey| {
+                let mut runs = self.changes.executions.iter();
+                runs.any(|run| run.is_ended() && ExecutionKey::from_execution(run) == *key)
+            };
+            let restart = self.restarts.iter().find(|one| one.starting == question.execution);
+            if restart.is_none_or(|restart| has_ended(&restart.ending)) {
                 return Some(question);
             }
         }
@@ -471,6 +491,9 @@ impl Turn {
         if self.changes.executions.iter().any(|e| e.is_ended()) {
             self.record_run_end_times(catalog, input);
             self.report_missed_entries();
+            if let Some(before) = &self.before_release {
+                restart::queue_restart_after_hold(catalog, before, &mut self.changes);
+            }
         }
 
         let mut changes = self.changes;

@@ -34,6 +34,7 @@ mod task;
 mod timer;
 mod unaddressed;
 mod unrendered;
+mod untracked;
 mod upgraded;
 mod zone;
 
@@ -69,6 +70,7 @@ pub(crate) use signal::may_change_customer;
 pub use skip::skip_if_unmatched;
 use std::fmt;
 use std::ops::Range;
+pub use untracked::{UNTRACKED_KEY, WITHOUT_LINKS_KEY};
 
 #[derive(Clone, Debug)]
 pub enum ExecutionInput<'a> {

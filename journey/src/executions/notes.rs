@@ -4,6 +4,7 @@
 //! They are stored as facts, because replicas of both releases apply facts in the same way. Only
 //! this module knows their paths and values, which must never change.
 
+use crate::customers::contact::reaction::Reaction;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::data::value::Value;
@@ -12,6 +13,7 @@ use crate::executions::execution::{Execution, Fact};
 use crate::executions::migration::MovedNote;
 use crate::executions::withdrawal::MessageWithdrawalReason;
 use crate::language::place::Place;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The prefix of every note's path. Use [`NoteKey::from_path`] to recognise a note.
@@ -79,6 +81,10 @@ pub enum NoteKey<'a> {
     Demands,
     /// Until when a demand that went to members can be answered, or null.
     AnswerDeadline,
+    /// The event time of the last signal of each type that started or moved the execution.
+    MovingSignals,
+    /// The execution's [`NotedEmail`]s.
+    Emails,
 }
 
 impl<'a> NoteKey<'a> {
@@ -90,6 +96,8 @@ impl<'a> NoteKey<'a> {
             Some(("action", name)) => NoteKey::NewestAction(name),
             Some(("round", place)) => NoteKey::NewestRound(place),
             Some(("move", "from")) => NoteKey::PreviousStage,
+            Some(("move", "signals")) => NoteKey::MovingSignals,
+            Some(("email", "list")) => NoteKey::Emails,
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
             Some(("waiting", "answered")) => NoteKey::Marked(MessageWithdrawalReason::QueuedMove),
@@ -117,6 +125,8 @@ impl<'a> NoteKey<'a> {
             NoteKey::NewestAction(name) => ("action/", name),
             NoteKey::NewestRound(place) => ("round/", place),
             NoteKey::PreviousStage => ("move/", "from"),
+            NoteKey::MovingSignals => ("move/", "signals"),
+            NoteKey::Emails => ("email/", "list"),
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
             NoteKey::Marked(MessageWithdrawalReason::QueuedMove) => ("waiting/", "answered"),
@@ -227,6 +237,44 @@ impl Progress {
             }
             _ => None,
         }
+    }
+}
+
+/// The latest email that an execution has created at one place.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NotedEmail {
+    pub place: String,
+    /// The number of the event that created it.
+    pub number: u64,
+    pub created_at: Time,
+    /// The most that it can report; `None` unless it has been sent with tracking.
+    pub reports: Option<Reaction>,
+}
+
+impl NotedEmail {
+    fn encode(&self) -> Value {
+        let reports = self.reports.map_or("", Reaction::signal_type);
+        Value::List(vec![
+            Value::String(self.place.clone()),
+            encode_number(&self.number),
+            Value::Timestamp(self.created_at),
+            Value::String(reports.to_owned()),
+        ])
+    }
+
+    fn decode(value: &Value) -> Option<NotedEmail> {
+        let Value::List(fields) = value else { return None };
+        let [Value::String(place), number, Value::Timestamp(at), Value::String(reports)] =
+            fields.as_slice()
+        else {
+            return None;
+        };
+        Some(NotedEmail {
+            place: place.clone(),
+            number: decode_number(number)?,
+            created_at: *at,
+            reports: Reaction::from_signal_type(reports),
+        })
     }
 }
 
@@ -363,7 +411,58 @@ pub(crate) fn answer_deadline_event(deadline: Option<Time>) -> EventKind {
     NoteKey::AnswerDeadline.to_event(deadline.map_or(Value::Null, Value::Timestamp), false, None)
 }
 
+/// The event that sets [`Execution::noted_emails`].
+pub(crate) fn emails_event(emails: &[NotedEmail]) -> EventKind {
+    NoteKey::Emails.to_event(
+        Value::List(emails.iter().map(NotedEmail::encode).collect()),
+        false,
+        None,
+    )
+}
+
+/// The event that records that a signal of this type has started or moved the execution.
+pub(crate) fn moving_signal_event(state: &Execution, signal_type: &str, time: Time) -> EventKind {
+    let mut times = state.moving_signals().cloned().unwrap_or_default();
+    times.insert(signal_type.to_owned(), Value::Timestamp(time));
+    NoteKey::MovingSignals.to_event(Value::Map(times), false, None)
+}
+
 impl Execution {
+    /// The latest emails to the customer, oldest first; `None` if the execution has taken no notes.
+    pub(crate) fn noted_emails(&self) -> Option<Vec<NotedEmail>> {
+        match &self.note(NoteKey::Emails)?.value {
+            Value::List(emails) => Some(emails.iter().filter_map(NotedEmail::decode).collect()),
+            _ => None,
+        }
+    }
+
+    fn moving_signals(&self) -> Option<&BTreeMap<String, Value>> {
+        match &self.note(NoteKey::MovingSignals)?.value {
+            Value::Map(times) => Some(times),
+            _ => None,
+        }
+    }
+
+    /// The event time of the last signal of this type that started or moved the execution.
+    pub(crate) fn last_move_by(&self, signal_type: &str) -> Option<Time> {
+        match self.moving_signals()?.get(signal_type) {
+            Some(Value::Timestamp(time)) => Some(*time),
+            _ => None,
+        }
+    }
+
+    /// The event time of the last signal that started or moved the execution.
+    pub(crate) fn last_move_by_signal(&self) -> Time {
+        let types = self.moving_signals().into_iter().flat_map(BTreeMap::keys);
+        types.filter_map(|kind| self.last_move_by(kind)).fold(self.started.occurred, Time::max)
+    }
+
+    /// Whether the execution has noted the signals that moved it. One that was migrated from a
+    /// version without `earlier` has not.
+    pub(crate) fn knows_moving_signals(&self) -> bool {
+        self.moving_signals().is_some()
+    }
+
     fn note(&self, key: NoteKey<'_>) -> Option<&Fact> {
         if self.facts.is_empty() {
             return None;

@@ -323,6 +323,7 @@ impl<'k> JourneyCompiler<'k> {
         let identify_by = self.compile_identify_by(definition);
         let instance_key = definition.instance_key.as_ref().map(|key| self.compile_expression(key));
         let reentry = self.compile_reentry(definition.reentry.as_ref());
+        let restarts = self.compile_restart(definition.reentry.as_ref(), reentry);
         let lookback = self.parse_lookback(definition.lookback.as_ref());
         let (reorder_within, catches_up_since) =
             self.compile_catching_up(definition.reorder_within.as_ref());
@@ -366,6 +367,8 @@ impl<'k> JourneyCompiler<'k> {
                 None => None,
             },
             reentry: reentry?,
+            restarts,
+            skips_untracked: self.known.defaults == Defaults::Current,
             lookback: lookback?,
             reorder_within,
             stale_after: match definition.reorder_within {
@@ -378,6 +381,7 @@ impl<'k> JourneyCompiler<'k> {
             variables: variables?,
             listens: std::mem::take(&mut self.listens),
             happened: std::mem::take(&mut self.texts.happened),
+            earlier: std::mem::take(&mut self.texts.earlier),
             audiences: std::mem::take(&mut self.texts.audiences),
             results: std::mem::take(&mut self.texts.results),
             facts: Facts { paths: std::mem::take(&mut self.texts.facts) },
@@ -395,6 +399,7 @@ impl<'k> JourneyCompiler<'k> {
         self.bind_purchases(&mut compiled);
         self.bind_goal_to_instances(definition, &mut compiled);
         idle::track_idle_signal_types(&mut compiled);
+        compiled.track_reactions();
         if self.known.defaults == Defaults::Current {
             email_signals::limit_reach(&mut compiled);
         }

@@ -52,6 +52,10 @@ pub struct CompiledJourney {
     pub instance_key: Option<Expression>,
     /// Whether and when a customer may enter again.
     pub reentry: Reentry,
+    /// Whether a signal that ends a run can also start the next one.
+    pub restarts: bool,
+    /// Whether the version was published when [`Feature::UntrackedEmails`] was the default.
+    pub skips_untracked: bool,
     /// Facts that arrived up to this long before an execution started still count for it. Zero
     /// disables this.
     pub lookback: Span,
@@ -74,6 +78,8 @@ pub struct CompiledJourney {
     /// The signal types named in `happened` calls and `idle` triggers. Customer records track when
     /// these occurred.
     pub happened: BTreeSet<String>,
+    /// Those of them that `earlier` names.
+    pub(crate) earlier: BTreeSet<String>,
     /// See [`CompiledJourney::audiences`].
     pub(crate) audiences: BTreeSet<String>,
     /// The names of the awaited actions whose results an expression reads.
@@ -112,6 +118,15 @@ pub struct LanguageUse {
     /// A wait has `weekdays` or a time zone of its own that may be read from data, so a change of
     /// zone can move its timer.
     pub local_waits: bool,
+    /// An expression calls `earlier` or `first_order`, so each move notes the signal behind it.
+    pub handled_signals: bool,
+    /// An expression calls `ignored`, so customer records track their last tracked email.
+    pub ignored_emails: bool,
+    /// An expression calls `first_order`, or limits `purchases` to a period.
+    pub purchase_functions: bool,
+    /// The journey emails its customer and tests for opens or clicks, so each execution notes what
+    /// its emails can report.
+    pub reactions: bool,
 }
 
 impl CompiledJourney {
@@ -153,16 +168,7 @@ impl CompiledJourney {
     }
 
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
-        let stages = self.stages.iter().flat_map(|stage| {
-            stage
-                .enter
-                .iter()
-                .chain(&stage.leave)
-                .chain(stage.deadlines.iter().flat_map(|d| &d.escalate))
-                .chain(stage.repeats.iter().flat_map(|repeat| &repeat.actions))
-                .chain(stage.reminders.iter().flat_map(|r| &r.actions))
-                .chain(stage.transitions.iter().flat_map(|way| &way.actions))
-        });
+        let stages = self.stages.iter().flat_map(Stage::actions);
         self.deadlines.iter().flat_map(|d| &d.escalate).chain(&self.on_move).chain(stages)
     }
 
@@ -198,6 +204,15 @@ impl CompiledJourney {
 }
 
 impl Stage {
+    /// The actions that run during a visit, or on leaving it.
+    pub(crate) fn actions(&self) -> impl Iterator<Item = &Action> {
+        (self.enter.iter().chain(&self.leave))
+            .chain(self.deadlines.iter().flat_map(|deadline| &deadline.escalate))
+            .chain(self.repeats.iter().flat_map(|repeat| &repeat.actions))
+            .chain(self.reminders.iter().flat_map(|reminder| &reminder.actions))
+            .chain(self.transitions.iter().flat_map(|way| &way.actions))
+    }
+
     /// The groups of the stage's split; none if it is not a split stage.
     pub fn groups(&self) -> &[Group] {
         self.split.as_ref().map_or(&[], |split| &split.groups)
@@ -272,6 +287,8 @@ pub struct Transition {
     pub otherwise: bool,
     /// Whether the transition has `if_past: skip`.
     pub skips_past: bool,
+    /// Whether the transition has `if_untracked: continue`.
+    pub continues_untracked: bool,
     /// The `zone` and `weekdays` of an `at` trigger.
     pub(crate) date_options: Option<DateOptions>,
 }

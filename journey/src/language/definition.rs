@@ -141,6 +141,8 @@ document! {
         "mode" mode: Option<Prose>,
         /// How long after their previous run has ended a customer may enter again.
         "wait" wait: Option<Span>,
+        /// With `after_exit`: whether a signal that ends a run can also start the next one.
+        "restart" restart: Option<bool>,
     }
 }
 
@@ -388,6 +390,9 @@ document! {
         /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes
         /// the transition at once.
         "if_past" if_past: Option<Prose>,
+        /// With `continue`, the transition is taken even if it depends on the open or click of an
+        /// email that could not report one. The default is `skip`.
+        "if_untracked" if_untracked: Option<Prose>,
         /// With `at`: the time zone of a local time, or an expression such as `customer.time_zone`.
         /// Default: the journey's.
         "zone" zone: Option<Prose>,

@@ -22,10 +22,12 @@
 //! Functions: `size contains startsWith endsWith matches int double string bool timestamp duration
 //! dyn`, the parts of times (`getFullYear` … `getMilliseconds`, in the time zone given, else in
 //! that of the journey), and `lowerAscii upperAscii trim replace split join substring indexOf`.
-//! `happened` asks about the customer's earlier signals, and `in_audience` about their memberships.
-//! `has_tag` tests their tags, and `purchases` sums up their orders. Only an audience's own condition
-//! can use `count`, `sum`, `subscribed` and the purchases of a period.
+//! `happened`, `earlier` and `ignored` ask about the customer's signals, `in_audience` about their
+//! memberships, and `subscriber` about their consent. `has_tag` tests their tags, and `purchases` and
+//! `first_order` read their orders. Only an audience's own condition can use `count`, `sum` and
+//! `subscribed`.
 
+use crate::customers::audience::SubscriptionSource;
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
 use crate::data::signal::Signal;
@@ -68,6 +70,7 @@ mod wanted;
 pub use batch::{EvaluationBatch, LimitExceeded};
 pub use bindings::{Bindings, DecodeError, Decoder};
 pub use formula::Formula;
+pub(crate) use happened::HistoryTest;
 pub(crate) use lookup::customer_fields;
 pub use lower::{MAX_DEPTH, MAX_NODES};
 pub use observed::ObservedValues;
@@ -100,6 +103,8 @@ pub struct EvalSettings {
     /// Whether `purchases` reads the customer's orders. It does not before the cluster keeps them,
     /// nor in a journey that expects facts of that name.
     pub(crate) reads_purchases: bool,
+    /// Answers `subscriber()` in a journey. Without it, the customer's record alone decides.
+    pub subscriptions: Option<std::sync::Arc<dyn SubscriptionSource>>,
 }
 
 impl EvalSettings {
@@ -119,6 +124,7 @@ impl EvalSettings {
             is_lenient: false,
             reads_attributes: false,
             reads_purchases: true,
+            subscriptions: None,
         }
     }
 
@@ -391,6 +397,7 @@ impl Expression {
             || (root == "customer" && !self.mentions.happened.is_empty())
             || (root == "customer" && !self.mentions.audiences.is_empty())
             || (root == "customer" && self.mentions.has_tag)
+            || (root == "customer" && !self.mentions.newer_functions.is_empty())
             || (root == "customer" && self.reads_purchases())
     }
 
@@ -399,8 +406,27 @@ impl Expression {
         &self.mentions.happened
     }
 
-    /// The signal type and period of each call of `happened`.
-    pub(crate) fn happened_calls(&self) -> Vec<(&str, Option<Span>)> {
+    /// Whether the expression calls `happened` itself on this signal type.
+    pub(crate) fn calls_happened_on(&self, signal_type: &str) -> bool {
+        let mut calls = self.happened_calls().into_iter();
+        calls.any(|(test, kind, _)| test == HistoryTest::Happened && kind == signal_type)
+    }
+
+    /// The source of each operand of the outermost `&&`, or else of the whole expression.
+    pub fn conjuncts(&self) -> Vec<&str> {
+        if self.parts.is_empty() || self.is_disjunction() {
+            return vec![self.source.trim()];
+        }
+        self.parts.iter().map(|part| part.trim()).collect()
+    }
+
+    /// The functions that are called in a way that the previous release does not know.
+    pub fn newer_functions(&self) -> impl Iterator<Item = &'static str> {
+        self.mentions.newer_functions.iter().copied()
+    }
+
+    /// The test, signal type and period of each call of `happened`, `earlier` and `ignored`.
+    pub(crate) fn happened_calls(&self) -> Vec<(HistoryTest, &str, Option<Span>)> {
         happened::calls(&self.node)
     }
 

@@ -386,3 +386,14 @@ pub fn format_event(event: &Event) -> Option<String> {
         ),
     })
 }
+
+/// Runs the text of a test file, all of whose tests must pass.
+pub fn assert_tests_pass(journey: &str, tests: &str) {
+    let report = sojourn_journey::testing::testfile::run(tests, &compile(journey));
+    let tests = report.unwrap_or_else(|problem| panic!("{problem}")).tests;
+    let failures =
+        Vec::from_iter(tests.iter().flat_map(|test| {
+            test.failures.iter().map(|failure| format!("{}: {failure}", test.name))
+        }));
+    assert!(!tests.is_empty() && failures.is_empty(), "{}\n{journey}", failures.join("\n"));
+}

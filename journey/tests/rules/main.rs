@@ -16,6 +16,7 @@ mod actions {
     mod pending;
     mod tasks;
     mod unaddressed;
+    mod untracked;
     mod values;
 }
 
@@ -26,6 +27,7 @@ mod audiences {
     mod notices;
     mod quiet_changes;
     mod quiet_exits;
+    mod readers;
     mod upgraded;
     mod values;
 }
@@ -45,6 +47,7 @@ mod consent {
 mod customers {
     mod adoption;
     mod customer;
+    mod earlier;
     mod early;
     mod happened;
     mod linking;
@@ -61,6 +64,7 @@ mod entries {
     mod entry_options;
     mod late_entries;
     mod pause;
+    mod restarts;
 }
 
 /// How an execution handles signals, commands and migrations.

@@ -1,5 +1,4 @@
-//! Warns of conditions that need opens or clicks which nothing reports. Such a condition takes
-//! every email for an unread one.
+//! Warns of conditions that need opens or clicks which nothing reports.
 
 use sojourn_engine::actions::email::tracks_reader;
 use sojourn_engine::batch::recipients::Recipients;
@@ -13,7 +12,7 @@ use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_journey::language::action_kind::Destination;
 use sojourn_journey::language::compile::CheckedJourney;
-use sojourn_journey::language::compiled::{Action, Body, CompiledJourney};
+use sojourn_journey::language::compiled::{Action, Body};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogBroadcast;
@@ -23,8 +22,6 @@ use sojourn_proto::v1::{BroadcastContent, CustomerTracking};
 const TRACKED_SIGNALS: [(&str, &str, &str); 2] =
     [("email.opened", "opens", "opened"), ("email.clicked", "clicks", "clicked")];
 const ENABLE_TRACKING_ADVICE: &str = "turn on tracking under Settings → Messaging, with `tracking` in the contact policy, or for all workspaces with `email.tracking`";
-/// How a condition asks whether an email was tracked.
-const TRACKED_FIELD_PATH: &str = "signal.data.tracked";
 
 /// Whether the emails that a workspace sends now track a reader who has made this choice.
 fn tracks(api: &ApiContext, space: &str, choice: Option<bool>) -> bool {
@@ -55,27 +52,6 @@ pub(crate) fn describe_customer_tracking(
         evidence: record.map(|record| evidence_to_proto(record.evidence.clone())),
         enabled: is_email_tracking_enabled(api, space),
     }
-}
-
-/// Whether a condition can match someone because no signal of this type has arrived.
-fn tests_absence_of(condition: &str, kind: &str) -> bool {
-    let compact = condition.replace([' ', '\n', '"', '\''], "");
-    ["!happened(", "count("].iter().any(|call| compact.contains(&format!("{call}{kind}")))
-}
-
-/// The message for a `text` that takes the readers who have not agreed to tracking for inactive.
-fn partial_tracking_warning(
-    api: &ApiContext,
-    space: &str,
-    kind: &str,
-    text: &str,
-) -> Option<String> {
-    let (_, noun, participle) = TRACKED_SIGNALS.into_iter().find(|(own, ..)| *own == kind)?;
-    (tracks_only_agreed(api, space) && !text.contains(TRACKED_FIELD_PATH)).then(|| {
-        format!(
-            "{noun} are tracked only for readers who agreed, so no other reader counts as having {participle} an email"
-        )
-    })
 }
 
 /// Whether an email action has the HTML part that tracking needs.
@@ -160,12 +136,14 @@ pub(crate) fn audience_warnings(
                     || contains_quoted_name(&measure.text, &template_name(broadcast)))
         })
     }));
-    let condition = &audience.when.source;
-    for (kind, ..) in TRACKED_SIGNALS {
-        let message = partial_tracking_warning(api, space, kind, condition);
-        let advice = "choose “Only readers who were sent a tracked email”, or add `happened(email.sent, signal.data.tracked == true)`";
-        let message = message.filter(|_| tests_absence_of(condition, kind));
-        warnings.extend(message.map(|message| (message, advice.to_owned())));
+    let absent = audience.when.reactions_assumed_absent();
+    for (kind, noun, participle) in TRACKED_SIGNALS {
+        if absent.iter().any(|one| one.signal_type() == kind) && tracks_only_agreed(api, space) {
+            let message = format!(
+                "{noun} are tracked only for readers who agreed, so no other reader counts as having {participle} an email"
+            );
+            warnings.push((message, format!("use `ignored({kind})`, which leaves them out")));
+        }
     }
 
     warnings.sort();
@@ -191,13 +169,6 @@ pub(crate) fn broadcast_audience_warnings(
 ) -> Vec<String> {
     let audiences = Recipients::from(content).audiences();
     audiences.flat_map(|name| saved_audience_warnings(api, space, name)).collect()
-}
-
-/// Whether a journey may treat a customer differently because no signal of this type has arrived.
-fn may_act_on_absence(journey: &CompiledJourney, text: &str, kind: &str) -> bool {
-    journey.happened.contains(kind)
-        || !journey.entry.iter().any(|rule| rule.on.iter().any(|own| own == kind))
-        || text.contains(&format!("absent: {kind}"))
 }
 
 /// Adds the warnings to a journey that was compiled from `text`.
@@ -239,11 +210,6 @@ pub(crate) fn add_journey_warnings(
         } else if awaits_own_plain_email {
             let message = format!("{noun} are not tracked in this journey's plain-text emails");
             warn(kind, message, Some("send a template, or add `html`".to_owned()));
-        } else if let Some(message) = partial_tracking_warning(api, space, kind, text)
-            && may_act_on_absence(compiled, text, kind)
-        {
-            let help = "give the others their own transition, with `on: email.sent` and `where: signal.data.tracked == false`";
-            warn(kind, message, Some(help.to_owned()));
         }
     }
     for name in compiled.audiences() {

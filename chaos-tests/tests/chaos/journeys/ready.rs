@@ -52,6 +52,9 @@ async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() ->
         ("welcome_series", "website=https://fern.test/"),
         ("abandoned_checkout", "recipients=everyone"),
         ("review_request", "review_link=https://reviews.test/fern"),
+        ("first_order", ""),
+        ("reorder_reminder", "days=45"),
+        ("inactive_readers", "website=https://fern.test/"),
         ("win_back", "days=60"),
         ("birthday", "birthday=born_on"),
         ("trial_ending", "account_link=https://fern.test/account"),
@@ -70,7 +73,11 @@ async fn all_ready_journeys_can_be_created_and_a_new_subscriber_is_welcomed() ->
         let draft = client.draft(name).await?.context("there is no draft")?;
         let problems = client.validate(&draft.text).await?.problems;
         ensure!(
-            problems.iter().all(|one| one.message.contains("unsubscribe links")),
+            problems.iter().all(|one| {
+                one.message.contains("unsubscribe links")
+                    || (name == "inactive_readers"
+                        && one.message.contains("clicks are not tracked"))
+            }),
             "{problems:?}"
         );
         let tried = client.try_journey(&draft.text, &draft.tests).await?;

@@ -237,6 +237,12 @@ impl LinkBuilder<'_> {
         format!("{}/mail/{}/{token}", self.url, kind.path_segment())
     }
 
+    /// Whether a finished HTML part has a link that reports a click.
+    pub(super) fn has_tracked_link(&self, html: &str) -> bool {
+        let start = format!("{}/mail/{}/", self.url, LinkKind::Clicked.path_segment());
+        html.contains(&*escape_html(&start))
+    }
+
     pub fn unsubscribe_url(&self) -> String {
         self.address(LinkKind::Unsubscribe, "")
     }

@@ -2,7 +2,7 @@
 //!
 //! A customer's own choice comes with a signal, which updates their record at once. An entry for an
 //! address or a new default names no customer, so every record is checked. An entry that only blocks
-//! an address, such as a bounce, changes no subscription and starts no check.
+//! an address, such as a bounce, starts a check only if an audience calls `subscriber`.
 
 use super::{Shard, refresh};
 use crate::actions::scheduler::turns;

@@ -9,7 +9,7 @@ use sojourn_proto::v1::MessageEvent;
 pub(crate) const MAX_SUBJECT_CHARS: usize = 200;
 
 /// The details of a sent email. History stores them as JSON, so fields may be added but never
-/// changed.
+/// changed. An execution reads `untracked` and `without_links` from its action's result.
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Delivery {
@@ -23,6 +23,9 @@ pub(crate) struct Delivery {
     /// Whether the email has no means of reporting opens and clicks.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub untracked: bool,
+    /// Whether it is tracked, but has no link that reports a click.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub without_links: bool,
 }
 
 impl Delivery {
@@ -42,6 +45,7 @@ impl Delivery {
         event.template_revision = self.revision;
         event.language = self.language;
         event.untracked = self.untracked;
+        event.without_links = self.without_links;
     }
 }
 

@@ -4,12 +4,14 @@
 //! only once.
 
 use super::filter::IdleFilter;
+use super::recent::{previous_signal_key, tracked_email_key};
 use super::{Activity, HistoryCollector, NO_SIGNAL_DATA_NEEDED, OccurrenceRange};
+use crate::customers::contact::reaction::{Reaction, SENT_SIGNAL};
 use crate::customers::customer::Customer;
 use crate::data::signal::Signal;
 use crate::data::time::Time;
 use crate::language::compiled::CompiledJourney;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -21,6 +23,10 @@ type FilterSource = (Arc<CompiledJourney>, usize, usize);
 pub struct ActivityWatchers {
     /// The `idle` filters for each watched signal type, keyed by [`IdleFilter::key`].
     by_type: BTreeMap<String, BTreeMap<u64, FilterSource>>,
+    /// The types whose last but one signal is needed, for `earlier`.
+    with_previous: BTreeSet<String>,
+    /// Whether the last tracked email is needed, for `ignored`.
+    watches_tracked_emails: bool,
     /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal
     /// types.
     hash: u64,
@@ -28,7 +34,12 @@ pub struct ActivityWatchers {
 
 impl ActivityWatchers {
     pub fn none() -> &'static ActivityWatchers {
-        static NONE: ActivityWatchers = ActivityWatchers { by_type: BTreeMap::new(), hash: 0 };
+        static NONE: ActivityWatchers = ActivityWatchers {
+            by_type: BTreeMap::new(),
+            with_previous: BTreeSet::new(),
+            watches_tracked_emails: false,
+            hash: 0,
+        };
         &NONE
     }
 
@@ -40,6 +51,16 @@ impl ActivityWatchers {
                 self.hash ^= xxh3_64(kind.as_bytes()) >> 32;
             }
         }
+        for kind in &compiled.earlier {
+            if self.with_previous.insert(kind.clone()) {
+                self.hash ^= previous_signal_key(kind) << 32;
+            }
+        }
+        if compiled.uses.ignored_emails && !self.watches_tracked_emails {
+            self.watches_tracked_emails = true;
+            self.hash ^= tracked_email_key(Reaction::Open) << 32;
+        }
+
         for (number, stage) in compiled.stages.iter().enumerate() {
             let ways = stage.transitions.iter().enumerate();
             for (way, filter) in
@@ -75,19 +96,45 @@ impl ActivityWatchers {
         }
     }
 
-    /// What one signal adds to its customer's [`Activity`].
-    pub(crate) fn activity_from_signal(&self, signal: &Signal, time: Time) -> Activity {
+    /// What one signal adds to the `known` activity of its customer.
+    pub(crate) fn activity_from_signal(
+        &self,
+        known: &Activity,
+        signal: &Signal,
+        time: Time,
+    ) -> Activity {
         let mut activity = Activity::default();
-        self.record_signal(&mut activity, &signal.kind, time, Some(signal));
+        let last = known.signals.get(&signal.kind).map(|known| known.last);
+        self.record_signal(&mut activity, &signal.kind, (time, last), Some(signal));
         activity
     }
 
-    fn record_signal(&self, into: &mut Activity, kind: &str, time: Time, signal: Option<&Signal>) {
+    /// Whether a summary needs the data of this type's signals.
+    fn reads_data_of(&self, kind: &str) -> bool {
+        self.by_type.get(kind).is_some_and(|filters| !filters.is_empty())
+            || (self.watches_tracked_emails && kind == SENT_SIGNAL)
+    }
+
+    /// `last` is the latest time of the type before this signal is recorded.
+    fn record_signal(
+        &self,
+        into: &mut Activity,
+        kind: &str,
+        (time, last): (Time, Option<Time>),
+        signal: Option<&Signal>,
+    ) {
         let Some(filters) = self.by_type.get(kind) else {
             return;
         };
         into.record(kind, OccurrenceRange::at(time));
+        if let Some(last) = last.filter(|_| self.with_previous.contains(kind)) {
+            into.record_filtered(previous_signal_key(kind), last.min(time));
+        }
+
         let Some(signal) = signal else { return };
+        if self.watches_tracked_emails && kind == SENT_SIGNAL {
+            into.record_tracked_email(signal, time);
+        }
         for (key, (compiled, stage, way)) in filters {
             let filter =
                 IdleFilter::for_transition(compiled, &compiled.stages[*stage].transitions[*way]);
@@ -124,17 +171,19 @@ impl ActivityRebuilder {
 
 impl HistoryCollector for ActivityRebuilder {
     fn needed_signal_types(&self) -> BTreeMap<String, Time> {
-        let types = self.watchers.by_type.iter().map(|(kind, filters)| {
-            let needs_data = !filters.is_empty() && self.fills_filters;
+        let types = self.watchers.by_type.keys().map(|kind| {
+            let needs_data = self.watchers.reads_data_of(kind) && self.fills_filters;
             (kind.clone(), if needs_data { Time(i64::MIN) } else { NO_SIGNAL_DATA_NEEDED })
         });
         types.collect()
     }
 
     fn needs_merged_records(&self, customer: &Customer) -> bool {
-        let mut types = self.watchers.by_type.iter();
-        self.fills_filters
-            && types.any(|(kind, filters)| !filters.is_empty() && customer.may_have_merged(kind))
+        let watchers = &self.watchers;
+        let needs_each_signal =
+            |kind: &&String| watchers.reads_data_of(kind) || watchers.with_previous.contains(*kind);
+        let mut types = watchers.by_type.keys().filter(needs_each_signal);
+        self.fills_filters && types.any(|kind| customer.may_have_merged(kind))
     }
 
     /// An expired signal has no data left to test, so it is assumed to pass every filter for every
@@ -149,6 +198,7 @@ impl HistoryCollector for ActivityRebuilder {
 
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>) {
         let signal = signal.filter(|_| self.fills_filters);
-        self.watchers.record_signal(&mut self.activity, kind, time, signal);
+        let last = self.activity.signals.get(kind).map(|known| known.last);
+        self.watchers.record_signal(&mut self.activity, kind, (time, last), signal);
     }
 }

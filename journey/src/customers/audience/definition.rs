@@ -1,6 +1,7 @@
 //! Reads an audience file.
 
 use super::{AudienceKey, Measure};
+use crate::customers::contact::tracking::TRACKING_ATTRIBUTE;
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
 use crate::data::time::{Span, Time};
@@ -216,10 +217,12 @@ fn parse_audience(text: &str, rules: ParsingRules) -> Result<Audience, Vec<Probl
         .map(|path| path.get(1))
         .collect();
     let reads_everything = names.contains(&None);
+    let reads_tracking = when.measures().iter().any(|measure| measure.is_of_tracked_emails());
     let attributes = names
         .into_iter()
         .flatten()
         .flat_map(|name| reading::source_attributes_of(name))
+        .chain(reads_tracking.then_some(TRACKING_ATTRIBUTE))
         .map(str::to_owned)
         .collect();
 

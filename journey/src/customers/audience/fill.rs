@@ -168,13 +168,16 @@ impl Audiences {
     }
 }
 
-/// The start of the longest of the measures' periods at `now`.
+/// The start of the longest of the measures' periods at `now`; `None` if a count or sum has none.
 fn first_pass_start<'a>(
     measures: impl Iterator<Item = &'a Arc<Measure>>,
     now: Time,
 ) -> Option<Time> {
     let default = now.plus(Span(-DEFAULT_FIRST_PASS_PERIOD.0));
-    measures.map(|measure| measure.period_start(now).unwrap_or(default)).min()
+    let start = |measure: &Arc<Measure>| {
+        measure.period_start(now).or((!measure.is_count_or_sum()).then_some(default))
+    };
+    measures.map(start).min().flatten()
 }
 
 fn earliest_time(customer: &Customer) -> Option<Time> {

@@ -3,10 +3,11 @@
 //!
 //! A `count` or `sum` divides time into slots of a hundredth of its period. A signal counts until a
 //! whole period has passed since the end of its slot, so the tally is small and does not depend on
-//! the order of arrival.
+//! the order of arrival. Without a period, there is one slot.
 
 use super::{AudienceOptions, Memberships};
 use crate::customers::address::is_blank;
+use crate::customers::contact::reaction::Reaction;
 use crate::customers::customer::Customer;
 use crate::data::reading::{self, ParsingRules};
 use crate::data::signal::Signal;
@@ -40,6 +41,8 @@ pub struct Measure {
     kind: MeasureKind,
     period: Option<Span>,
     pub(crate) condition: Option<Expression>,
+    /// Set if only the emails that can report this reaction count.
+    reaction: Option<Reaction>,
     options: AudienceOptions,
 }
 
@@ -91,6 +94,12 @@ impl Tally {
     }
 }
 
+/// Whether a path reads a field that opens or clicks have, and `email.sent` lacks.
+fn is_reaction_field(path: &str) -> bool {
+    let field = path.strip_prefix("signal.data.").unwrap_or_default();
+    ["url", "version", "user_agent", "sent_at", "seconds_since_sent"].contains(&field)
+}
+
 impl Measure {
     /// Whether a signal of this type that occurred at `time` may still count at `now`.
     pub fn may_still_count_signal(&self, signal_type: &str, time: Time, now: Time) -> bool {
@@ -118,13 +127,13 @@ impl Measure {
 
         // Records store the hash of this text, so it must never change.
         let mut identity = match (&kind, period) {
-            (MeasureKind::Happened, _) | (_, None) => match condition_text {
+            (MeasureKind::Happened, _) => match condition_text {
                 Some(condition) => format!("{name}\0{signal_type}\0{condition}"),
                 None => signal_type.clone(),
             },
-            (_, Some(period)) => format!(
+            (_, period) => format!(
                 "{name}\0{signal_type}\0{}\0{}\0{}",
-                period.0,
+                period.unwrap_or_default().0,
                 value.unwrap_or_default(),
                 condition_text.unwrap_or_default()
             ),
@@ -148,8 +157,25 @@ impl Measure {
             kind,
             period,
             condition,
+            reaction: None,
             options,
         }
+    }
+
+    /// Limits a measure of `email.sent` to the emails that can report a reaction.
+    pub(crate) fn of_emails_reporting(self, reaction: Reaction) -> Measure {
+        let signal_type = reaction.signal_type();
+        Measure {
+            text: format!("{} for an email that can report {signal_type}", self.text),
+            key: xxhash_rust::xxh3::xxh3_64_with_seed(signal_type.as_bytes(), self.key),
+            reaction: Some(reaction),
+            ..self
+        }
+    }
+
+    /// Whether the measure is the half of `ignored` that asks about sent emails.
+    pub(crate) fn is_of_tracked_emails(&self) -> bool {
+        self.reaction.is_some()
     }
 
     /// The value in `purchases` that is more accurate if the signal type places orders. A call with a
@@ -160,8 +186,8 @@ impl Measure {
             MeasureKind::Count => "count",
             MeasureKind::Sum(_) => "spent",
         };
-        let period = self.period.filter(|_| self.condition.is_none())?;
-        Some(format!("purchases.{field}({period})"))
+        let period = self.period.map(|period| format!("({period})")).unwrap_or_default();
+        self.condition.is_none().then(|| format!("purchases.{field}{period}"))
     }
 
     /// Whether the measure is a `count` or a `sum`.
@@ -183,10 +209,12 @@ impl Measure {
 
     /// Whether the measure needs more of a signal than its type and time.
     pub(super) fn reads_data(&self) -> bool {
-        self.condition.is_some() || matches!(self.kind, MeasureKind::Sum(_))
+        self.condition.is_some()
+            || self.reaction.is_some()
+            || matches!(self.kind, MeasureKind::Sum(_))
     }
 
-    pub(super) fn has_period(&self) -> bool {
+    pub(crate) fn has_period(&self) -> bool {
         self.period.is_some()
     }
 
@@ -196,7 +224,11 @@ impl Measure {
 
     /// The slot for a signal that occurred at `time`. For `happened`, this is the time itself.
     pub(super) fn slot_of(&self, time: Time) -> i64 {
-        if self.is_count_or_sum() { time.0.div_euclid(self.slot_width()) } else { time.0 }
+        match (self.is_count_or_sum(), self.period) {
+            (false, _) => time.0,
+            (true, None) => 0,
+            (true, Some(_)) => time.0.div_euclid(self.slot_width()),
+        }
     }
 
     /// The first moment at which a slot no longer counts.
@@ -233,7 +265,7 @@ impl Measure {
 
     /// Whether a tally must still keep a signal that occurred at `time`.
     pub(super) fn retains_signal_at(&self, time: Time, now: Time) -> bool {
-        !self.is_count_or_sum() || self.slot_expiry(self.slot_of(time)) > Some(now)
+        !self.is_count_or_sum() || self.slot_expiry(self.slot_of(time)).is_none_or(|end| end > now)
     }
 
     /// Counts a signal that occurred at `time`. `signal` may be `None` unless the measure [reads
@@ -261,10 +293,17 @@ impl Measure {
         });
         let scope = Scope { signal, customer: &nobody, execution: None, now: time };
         let base = &self.options.base;
-        if let Some(condition) = &self.condition
-            && !condition.holds(base, &scope)?
+        if self.reaction.zip(signal).is_some_and(|(reaction, sent)| !reaction.is_reported_by(sent))
         {
             return Ok(None);
+        }
+        match self.condition.as_ref().map(|condition| condition.holds(base, &scope)) {
+            // The condition of `ignored` may also test a field that only a click has, such as `url`.
+            Some(Err(EvalFailure::Unknown(missing)))
+                if self.reaction.is_some()
+                    && missing.iter().all(|path| is_reaction_field(path)) => {}
+            Some(holds) if !holds.clone()? => return Ok(None),
+            _ => {}
         }
         let MeasureKind::Sum(value) = &self.kind else {
             return Ok(Some(1));

@@ -1,15 +1,20 @@
-//! Keeps the answers to `subscribed(TOPIC)` in a customer's record.
+//! Keeps the answers to `subscribed(TOPIC)` and `subscriber()` in a customer's record.
 //!
 //! A subscription also depends on the suppression list and the contact policy, which change without
 //! any signal. A record therefore stores the answers that its memberships were computed with, and is
 //! out of date when the [`SubscriptionSource`] gives others.
 
 use super::{Audiences, ChangeCause, Memberships, SavedAudience, is_recent};
+use crate::customers::contact::EMAIL_CHANNEL;
+use crate::customers::contact::state::ConsentState;
 use crate::customers::customer::Customer;
 use crate::data::time::Time;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
+
+/// The key under which a record stores the answer to `subscriber()`. It is no valid topic name.
+pub const NEWSLETTER_KEY: &str = "*";
 
 /// Whether a customer is subscribed to one topic.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +31,16 @@ pub type TopicSubscriptions = BTreeMap<String, TopicSubscription>;
 pub trait SubscriptionSource: Debug + Send + Sync {
     /// The subscription to each of the policy's topics; `None` if that cannot be known right now.
     fn subscriptions(&self, customer: &Customer) -> Option<TopicSubscriptions>;
+
+    /// Whether the customer is a subscriber; `None` if that cannot be known right now.
+    fn newsletter(&self, customer: &Customer) -> Option<TopicSubscription>;
+}
+
+impl Customer {
+    /// Whether the record makes the customer a subscriber. The suppression list can still say no.
+    pub fn has_subscribed_with_address(&self) -> bool {
+        self.consent_state() == ConsentState::Subscribed && self.address(EMAIL_CHANNEL).is_some()
+    }
 }
 
 impl Audiences {
@@ -35,7 +50,12 @@ impl Audiences {
         self
     }
 
-    /// Whether any audience calls `subscribed`.
+    /// Whether any audience calls `subscriber`.
+    pub fn reads_subscribers(&self) -> bool {
+        self.topics.contains(NEWSLETTER_KEY)
+    }
+
+    /// Whether any audience calls `subscribed` or `subscriber`.
     pub fn reads_topic_subscriptions(&self) -> bool {
         !self.topics.is_empty()
     }
@@ -60,8 +80,15 @@ impl Audiences {
         if !self.reads_topic_subscriptions() {
             return None;
         }
-        let mut current = self.subscription_source.as_ref()?.subscriptions(customer)?;
-        current.retain(|topic, _| self.topics.contains(topic));
+        let source = self.subscription_source.as_ref()?;
+        let mut current = TopicSubscriptions::new();
+        if self.topics.iter().any(|topic| topic != NEWSLETTER_KEY) {
+            current = source.subscriptions(customer)?;
+            current.retain(|topic, _| self.topics.contains(topic));
+        }
+        if self.reads_subscribers() {
+            current.insert(NEWSLETTER_KEY.to_owned(), source.newsletter(customer)?);
+        }
 
         let stored = &customer.audiences.record().subscriptions;
         let is_same = current.iter().map(|(topic, one)| (topic, &one.is_subscribed)).eq(stored);

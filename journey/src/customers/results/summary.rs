@@ -69,6 +69,14 @@ impl Customer {
         summary
     }
 
+    /// Whether more than one order had been placed by `time`, paid or not.
+    pub(crate) fn has_several_orders_by(&self, time: Time) -> bool {
+        let Some(results) = self.results.as_deref() else { return false };
+        let standing = results.orders.iter().filter(|order| order.is_standing());
+        results.folded.first_order_at.is_some()
+            || standing.filter(|order| order.placed_at <= time).nth(1).is_some()
+    }
+
     /// The time of each listed purchase, oldest first, and the millionths that it adds to
     /// [`PurchaseSummary::spent`].
     pub fn counted_orders(&self) -> impl DoubleEndedIterator<Item = (Time, i64)> + Clone {

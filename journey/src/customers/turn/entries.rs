@@ -23,7 +23,7 @@ use crate::limits;
 use std::sync::Arc;
 
 /// The running execution that a part of a plan is for.
-fn execution_for_part<'a>(
+pub(super) fn execution_for_part<'a>(
     context: &TurnContext<'a>,
     part: &PlanPart,
 ) -> Option<&'a Arc<Execution>> {

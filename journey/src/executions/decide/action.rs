@@ -9,6 +9,7 @@ use crate::executions::execution::PendingAction;
 use crate::language::action_kind::Destination;
 
 use super::render::{result_path, status_path};
+use super::untracked::reported_reaction;
 
 /// The signal type that reports a failed action.
 pub const ACTION_FAILED: &str = "action.failed";
@@ -32,6 +33,7 @@ impl DecisionBuilder<'_> {
         let is_outdated = self.state.is_action_superseded(number);
         let postponed = matches!(result, AttemptResult::Postponed { .. });
         let mut given = None;
+        let reports = reported_reaction(&result);
 
         let (outcome, status) = match result {
             AttemptResult::Retry { error, next } => {
@@ -83,6 +85,7 @@ impl DecisionBuilder<'_> {
             });
         }
 
+        self.note_sent_email(&owed, reports);
         if self.state.is_ended() || is_outdated {
             return;
         }

@@ -7,6 +7,7 @@ use crate::data::time::Time;
 use crate::executions::event::{Attribution, Cause, EventKind};
 use crate::executions::execution::{Status, Timer, TimerKind};
 use crate::executions::migration::pins;
+use crate::executions::notes;
 use crate::executions::satisfied::{awaits_condition, is_trigger_satisfied};
 use crate::executions::split::CONVERTED_OUTCOME;
 use crate::language::compiled::{Transition, Trigger};
@@ -36,6 +37,10 @@ impl DecisionBuilder<'_> {
         cause: Cause,
         signal: Option<&Signal>,
     ) {
+        if !matches!(cause, Cause::Signal { .. }) && self.bypass_if_untracked(transition) {
+            return;
+        }
+
         let Some(to) = transition.to else {
             self.emit(EventKind::Acted { place: transition.place.clone() });
             self.run_transition_actions(transition, signal);
@@ -75,6 +80,9 @@ impl DecisionBuilder<'_> {
     /// or passes a split if the stage says so.
     pub(crate) fn start_visit(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
+        if let Some(signal) = signal.filter(|_| self.compiled.uses.handled_signals) {
+            self.emit(notes::moving_signal_event(&self.state, &signal.kind, self.occurred));
+        }
         if stage.end.is_none() {
             self.arm_stage_timers(signal);
             if self.replay.is_some() {

@@ -6,7 +6,7 @@ use crate::customers::customer::Customer;
 use crate::customers::plan::{Instance, instance_of};
 use crate::data::reason::RefusalReason;
 use crate::data::signal::Signal;
-use crate::data::time::Time;
+use crate::data::time::{Span, Time};
 use crate::executions::catch_up::EarlySignal;
 use crate::executions::catch_up::precision::{
     is_date_only, last_covered_instant, stated_time_unless_date_only,
@@ -61,9 +61,11 @@ pub(super) fn predates_run(
         return false;
     }
 
-    let is_old = stated_time_unless_date_only(compiled, signal).is_some_and(|time| {
-        started.since(last_covered_instant(compiled, time)) > compiled.stale_after
-    });
+    // An older order must not restart the run that a newer one has started.
+    let would_restart = compiled.restarts && compiled.starts_on(&signal.kind);
+    let tolerance = if would_restart { Span(0) } else { compiled.stale_after };
+    let is_old = stated_time_unless_date_only(compiled, signal)
+        .is_some_and(|time| started.since(last_covered_instant(compiled, time)) > tolerance);
     // An invoice's payment counts whenever it occurred, unless an earlier run could have had it.
     // A run from before the upgrade did not note whether it was the first.
     let is_for_this_case = || {

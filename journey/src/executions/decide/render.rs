@@ -100,6 +100,7 @@ impl DecisionBuilder<'_> {
                 Err(ActionCreationError::Full(why)) => self
                     .raise_incident(&action.place, format!("{ACTION_NOT_CREATED_PREFIX}: {why}")),
             }
+            self.note_new_email(action, *owed.as_ref().unwrap_or(&next));
             match owed {
                 Ok(number) => self.await_result(action, number, "pending"),
                 Err(_) => self.await_result(action, next, "failed"),

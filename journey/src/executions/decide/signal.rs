@@ -175,6 +175,7 @@ impl DecisionBuilder<'_> {
         }
 
         self.record_notes_for_staleness_check(signal);
+        self.start_noting_emails();
         self.apply_early_facts(signal);
         self.update_facts(signal);
         self.arm_journey_deadlines(Some(signal));

@@ -96,6 +96,9 @@ pub(super) fn journey_parts(journey: &CompiledJourney) -> Vec<Vec<Part>> {
         .map(|k| Part::new("instance_key", "instance key", vec![plain_field(quote_expression(k))]));
     let again = match journey.reentry {
         Reentry::Never => "only once".to_owned(),
+        Reentry::AfterExit { .. } if journey.restarts => {
+            "after the previous run has ended, or with the signal that ends it".to_owned()
+        }
         Reentry::AfterExit { wait } if wait.0 == 0 => "after the previous run has ended".to_owned(),
         Reentry::AfterExit { wait } => format!("{wait} after the previous run has ended"),
         Reentry::Concurrent => "at any time".to_owned(),
@@ -278,6 +281,7 @@ fn transition_part(journey: &CompiledJourney, number: usize, way: &Transition) -
         (_, text) => plain_field(text),
     };
 
+    let untracked = if way.continues_untracked { "even after an untracked email" } else { "" };
     let keeps: Vec<String> = way
         .keep
         .iter()
@@ -293,6 +297,7 @@ fn transition_part(journey: &CompiledJourney, number: usize, way: &Transition) -
         labelled_field("keeping ", keeps.join(", ")),
         actions_field(&way.actions),
         business_hours_field(way.trigger.wait()),
+        plain_field(untracked.to_owned()),
     ];
     Part::new(&way.place, format!("transition {}", number + 1), fields)
 }

@@ -1,11 +1,8 @@
 //! Keeps Sojourn's own signals about emails away from the rules that are not meant for them. Every
 //! execution of a customer receives those signals, whichever journey or broadcast sent the email.
 
-use crate::customers::contact::reader::EmailReader;
-use crate::customers::customer::Customer;
-use crate::data::signal::{Identifier, REPLIED};
-use crate::language::action_kind::Destination;
-use crate::language::compiled::{CompiledJourney, Trigger, Variable};
+use crate::data::signal::REPLIED;
+use crate::language::compiled::{Action, CompiledJourney, Trigger, Variable};
 use crate::language::expr::Expression;
 use crate::language::seen::email_signal_types;
 
@@ -85,12 +82,7 @@ impl CompiledJourney {
     }
 
     fn emails_its_customer(&self) -> bool {
-        let anyone = Customer::new(Identifier { name: String::new(), value: String::new() });
-        self.actions().any(|action| {
-            action.kind.has_destination(Destination::Relay)
-                && !action.is_email_to_members()
-                && EmailReader::infer(action, &anyone, "") != EmailReader::Other
-        })
+        self.actions().any(Action::is_email_to_customer)
     }
 }
 

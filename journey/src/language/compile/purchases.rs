@@ -28,6 +28,6 @@ impl CompiledJourney {
 
     /// Whether the journey's own expressions read the customer's orders.
     pub fn reads_purchases(&self) -> bool {
-        self.base.reads_purchases && self.mentions_purchases()
+        self.uses.purchase_functions || (self.base.reads_purchases && self.mentions_purchases())
     }
 }

@@ -99,6 +99,23 @@ impl JourneyCompiler<'_> {
         texts
     }
 
+    /// Reads `restart`. `mode` is the compiled rest of the rule.
+    pub(super) fn compile_restart(
+        &mut self,
+        rule: Option<&definition::Reentry>,
+        mode: Option<Reentry>,
+    ) -> bool {
+        let Some(rule) = rule.filter(|rule| rule.restart.is_some()) else { return false };
+        self.features.insert(Feature::Restarts);
+
+        let restarts = rule.restart == Some(true);
+        if restarts && mode.is_some_and(|mode| mode != Reentry::AfterExit { wait: Span(0) }) {
+            self.problems
+                .error(&rule.place, "`restart` applies only to after_exit without a `wait`");
+        }
+        restarts
+    }
+
     pub(super) fn compile_reentry(
         &mut self,
         rule: Option<&definition::Reentry>,

@@ -1,6 +1,7 @@
 //! Compiles stages and their transitions.
 
 use super::{JourneyCompiler, MAX_LIST_ITEMS, MAX_TRANSITIONS, items_or_empty};
+use crate::feature::Feature;
 use crate::language::compiled::{Repeat, Stage, Transition, Trigger};
 use crate::language::definition::{self, Span};
 use crate::language::place::{Part, Place};
@@ -114,6 +115,7 @@ impl JourneyCompiler<'_> {
         };
         let trigger = self.compile_trigger(way);
         let skips_past = self.parse_if_past(way);
+        let continues_untracked = self.parse_if_untracked(way);
         let date_options = self.date_options(way);
         let where_ = self.compile_condition(way.where_.as_ref());
         let when = self.compile_condition(way.when.as_ref());
@@ -164,8 +166,20 @@ impl JourneyCompiler<'_> {
             actions: actions?,
             otherwise: way.otherwise == Some(true),
             skips_past: skips_past?,
+            continues_untracked,
             date_options,
         })
+    }
+
+    /// Whether `if_untracked` is `continue`.
+    fn parse_if_untracked(&mut self, way: &definition::Transition) -> bool {
+        let Some(word) = &way.if_untracked else { return false };
+        self.features.insert(Feature::UntrackedEmails);
+        if !["skip", "continue"].contains(&word.text.as_str()) {
+            let found = crate::problem::shorten(&word.text);
+            self.problems.error(&word.place, format!("expected skip or continue, found `{found}`"));
+        }
+        word.text == "continue"
     }
 
     /// Reads `if_past`.

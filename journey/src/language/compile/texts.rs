@@ -4,9 +4,10 @@
 use super::{JourneyCompiler, MAX_EXPRESSION_BYTES, MAX_EXPRESSIONS};
 use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::value::Value;
+use crate::feature::Feature;
 use crate::language::compiled::FactPath;
 use crate::language::definition::{self, Condition, Location, Prose};
-use crate::language::expr::{EvalSettings, Expression, ExpressionError};
+use crate::language::expr::{EvalSettings, Expression, ExpressionError, HistoryTest};
 use crate::language::reads::FieldRead;
 use crate::language::template::{Syntax, Template, has_tags, language};
 use jiff::tz::TimeZone;
@@ -17,6 +18,7 @@ use std::collections::BTreeSet;
 pub(super) struct ExpressionUsage {
     pub(super) facts: BTreeSet<FactPath>,
     pub(super) happened: BTreeSet<String>,
+    pub(super) earlier: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
     pub(super) results: BTreeSet<String>,
     pub(super) uses: crate::language::lint::seen::NameUses,
@@ -240,9 +242,19 @@ impl JourneyCompiler<'_> {
         for kind in expression.happened_signal_types() {
             self.texts.happened.insert(kind.clone());
         }
-        for (kind, period) in expression.happened_calls() {
+        for (test, kind, period) in expression.happened_calls() {
             self.texts.uses.happened.push((kind.to_owned(), period, place.clone()));
+            match test {
+                HistoryTest::Happened => {}
+                HistoryTest::Earlier => _ = self.texts.earlier.insert(kind.to_owned()),
+                HistoryTest::Ignored(_) => self.uses.ignored_emails = true,
+            }
         }
+        for function in expression.newer_functions() {
+            self.features.insert(Feature::CustomerConditions);
+            self.uses.handled_signals |= ["earlier", "first_order"].contains(&function);
+        }
+        self.uses.purchase_functions |= expression.calls_purchase_function();
         for name in expression.audiences() {
             self.register_audience_reference(name, place);
         }

@@ -10,8 +10,9 @@ use super::split::skip_string_literal;
 use super::tree::{Node, Op, Root};
 use super::{EvalFailure, EvalSettings, Expression, ExpressionError, Scope, expression_error};
 use crate::customers::audience::{
-    AudienceOptions, GapAssumption, Measure, MeasureKind, is_valid_name,
+    AudienceOptions, GapAssumption, Measure, MeasureKind, NEWSLETTER_KEY, is_valid_name,
 };
+use crate::customers::contact::reaction::{Reaction, SENT_SIGNAL};
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
 use crate::problem::shorten;
@@ -22,6 +23,7 @@ use std::sync::Arc;
 
 pub(super) const IN_AUDIENCE: &str = "in_audience";
 pub(super) const SUBSCRIBED: &str = "subscribed";
+pub(super) const SUBSCRIBER: &str = "subscriber";
 pub(super) const TOTAL_FUNCTIONS: [&str; 2] = ["count", "sum"];
 const EMAIL_SIGNALS: [&str; 4] = ["email.sent", "email.opened", "email.clicked", "email.replied"];
 
@@ -140,37 +142,62 @@ pub(super) fn topic_name(call: &CallExpr) -> Result<String, String> {
     }
 }
 
+/// The call that reads the subscription with this key.
+pub(super) fn describe_subscription_call(key: &str) -> String {
+    if key == NEWSLETTER_KEY { format!("{SUBSCRIBER}()") } else { format!("{SUBSCRIBED}({key:?})") }
+}
+
+fn parse_call_condition(call: &HappenedCall) -> Result<Option<Expression>, String> {
+    let parse = |source: &str| parse_signal_argument(call.test.function_name(), source);
+    call.condition.as_deref().map(parse).transpose()
+}
+
 /// Compiles a call of `happened` in an audience's condition.
 pub(super) fn compile_happened(
-    call: HappenedCall,
+    call: &HappenedCall,
     options: &AudienceOptions,
 ) -> Result<Measure, String> {
-    let condition =
-        call.condition.map(|source| parse_signal_argument(happened::FUNCTION_NAME, &source));
-    Ok(Measure::new(MeasureKind::Happened, call.kind, call.within, condition.transpose()?, options))
+    let condition = parse_call_condition(call)?;
+    Ok(Measure::new(MeasureKind::Happened, call.kind.clone(), call.within, condition, options))
+}
+
+/// Compiles the half of `ignored` that asks whether the customer was sent such an email.
+pub(super) fn compile_tracked_sends(
+    call: &HappenedCall,
+    reaction: Reaction,
+    options: &AudienceOptions,
+) -> Result<Measure, String> {
+    let condition = parse_call_condition(call)?;
+    let kind = MeasureKind::Happened;
+    let sent = Measure::new(kind, SENT_SIGNAL.to_owned(), call.within, condition, options);
+    Ok(sent.of_emails_reporting(reaction))
 }
 
 /// Compiles a call of `count` or `sum`.
 pub(super) fn compile_total(call: &CallExpr, options: &AudienceOptions) -> Result<Measure, String> {
     let name = call.func_name.as_str();
     let of_signal = |source: &str| parse_signal_argument(name, source);
-    let texts = string_arguments(call);
-    let (signal_type, period, kind, condition) = match (name, texts.as_slice()) {
-        ("count", [signal_type, period, condition @ ..]) if condition.len() <= 1 => {
-            (signal_type, period, MeasureKind::Count, condition.first())
+
+    // The optional period is the one argument after the type that does not read the signal.
+    let mut texts = string_arguments(call);
+    let has_period = texts.get(1).is_some_and(|text| !happened::is_condition(text));
+    let period = has_period.then(|| texts.remove(1));
+
+    let (signal_type, kind, condition) = match (name, texts.as_slice()) {
+        ("count", [signal_type, condition @ ..]) if condition.len() <= 1 => {
+            (signal_type, MeasureKind::Count, condition.first())
         }
-        ("sum", [signal_type, period, value, condition @ ..]) if condition.len() <= 1 => {
-            let kind = MeasureKind::Sum(of_signal(value)?);
-            (signal_type, period, kind, condition.first())
+        ("sum", [signal_type, value, condition @ ..]) if condition.len() <= 1 => {
+            (signal_type, MeasureKind::Sum(of_signal(value)?), condition.first())
         }
         ("count", _) => {
-            return Err("calls `count` incorrectly: it takes a signal type, a period and an optional condition, as in \
-                 `count(shop.order, 90d, signal.data.total > 100)`"
+            return Err("calls `count` incorrectly: it takes a signal type, an optional period and an optional condition, \
+                 as in `count(shop.order, 90d, signal.data.total > 100)`"
                 .to_owned());
         }
         _ => {
-            return Err("calls `sum` incorrectly: it takes a signal type, a period, a value and an optional condition, as \
-                 in `sum(shop.order, 90d, signal.data.total)`"
+            return Err("calls `sum` incorrectly: it takes a signal type, an optional period, a value and an optional \
+                 condition, as in `sum(shop.order, 90d, signal.data.total)`"
                 .to_owned());
         }
     };
@@ -178,7 +205,7 @@ pub(super) fn compile_total(call: &CallExpr, options: &AudienceOptions) -> Resul
     Ok(Measure::new(
         kind,
         happened::validate_signal_type(name, unquoted(signal_type))?,
-        Some(happened::parse_period(name, unquoted(period))?),
+        period.map(|period| happened::parse_period(name, unquoted(period))).transpose()?,
         condition.map(|source| of_signal(source)).transpose()?,
         options,
     ))
@@ -375,6 +402,19 @@ impl Expression {
         negated_measures(&self.node, false).into_iter().any(is_email)
     }
 
+    /// The reactions whose absence selects a customer, even one who was sent no tracked email.
+    pub fn reactions_assumed_absent(&self) -> BTreeSet<Reaction> {
+        let is_of_tracked_emails = |measure: &Arc<Measure>| {
+            let reads_tracking = |test: &Expression| test.source.contains("signal.data.tracked");
+            measure.is_of_tracked_emails() || measure.condition.as_ref().is_some_and(reads_tracking)
+        };
+        if self.measures().iter().any(is_of_tracked_emails) {
+            return BTreeSet::new();
+        }
+        let negated = negated_measures(&self.node, false).into_iter();
+        negated.filter_map(|measure| Reaction::from_signal_type(&measure.signal_type)).collect()
+    }
+
     /// The numeric literals in the expression.
     pub(crate) fn numeric_literals(&self) -> Vec<f64> {
         let mut numbers = Vec::new();
@@ -434,7 +474,8 @@ impl Expression {
         &self.mentions.audiences
     }
 
-    /// The topics that an audience's condition asks about with `subscribed`.
+    /// The topics that an audience's condition asks about with `subscribed`, and [`NEWSLETTER_KEY`]
+    /// if it calls `subscriber`.
     pub fn topics(&self) -> &BTreeSet<String> {
         &self.mentions.topics
     }

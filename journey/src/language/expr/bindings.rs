@@ -91,7 +91,8 @@ impl Expression {
         let happened = (!self.mentions.happened.is_empty()).then_some("happened");
         let roots = roots.chain(&self.mentions.roots_alone).map(String::as_str);
         let audiences = (!self.mentions.audiences.is_empty()).then_some("in_audience");
-        let tagged = self.mentions.has_tag.then_some("customer");
+        let reads_record = self.mentions.has_tag || !self.mentions.newer_functions.is_empty();
+        let tagged = reads_record.then_some("customer");
         roots.chain(happened).chain(audiences).chain(tagged).collect()
     }
 }

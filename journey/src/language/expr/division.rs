@@ -65,6 +65,8 @@ pub(super) fn may_be_whole_number(node: &Node, fractional: &FractionalVariables<
         | Node::Happened(_)
         | Node::InAudience(_)
         | Node::Subscribed(_)
+        | Node::FirstOrder
+        | Node::Subscriber
         | Node::Macro(_) => false,
     }
 }
@@ -77,7 +79,7 @@ pub(super) fn operands(node: &Node) -> Vec<&Node> {
     match node {
         Node::Literal(_) | Node::Path(_) | Node::Local | Node::Happened(_) => Vec::new(),
         Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => Vec::new(),
-        Node::RecentPurchases(_) => Vec::new(),
+        Node::RecentPurchases(_) | Node::FirstOrder | Node::Subscriber => Vec::new(),
         Node::Select(operand, _)
         | Node::Has(operand)
         | Node::Not(operand)

@@ -4,6 +4,7 @@
 //! the missing value may still resolve the error. `&&`, `||`, `all` and `any` ignore both if
 //! another operand decides the result: `x || true` is true even if `x` is unknown or fails.
 
+use super::audience::describe_subscription_call;
 use super::embedded::LiquidNameResolver;
 use super::functions::{self, Function};
 use super::lenient;
@@ -297,6 +298,9 @@ impl<'a> Evaluator<'a> {
             Node::Macro(call) => self.eval_macro(call),
             Node::Measure(measure) => {
                 let Scope { customer, now, .. } = self.scope;
+                if measure.is_of_tracked_emails() && customer.has_declined_tracking() {
+                    return Ok(bool_value(false));
+                }
                 let value = measure.value_at(&customer.audiences, now, self.reading);
                 value.map(Cow::Owned)
             }
@@ -309,13 +313,20 @@ impl<'a> Evaluator<'a> {
             }
             Node::Subscribed(topic) => {
                 let known = self.scope.customer.audiences.record().subscriptions.get(topic);
-                let unknown = || EvalFailure::Unknown(vec![format!("subscribed({topic:?})")]);
+                let unknown = || EvalFailure::Unknown(vec![describe_subscription_call(topic)]);
                 known.copied().map(bool_value).ok_or_else(unknown)
             }
-            Node::Happened(call) => {
-                let Scope { customer, now, .. } = self.scope;
-                Ok(bool_value(customer.activity.happened(&call.kind, call.within, now)))
+            Node::Subscriber => {
+                let customer = self.scope.customer;
+                let source = self.journey.subscriptions.as_ref();
+                let current = source.and_then(|source| source.newsletter(customer));
+                Ok(bool_value(current.map_or_else(
+                    || customer.has_subscribed_with_address(),
+                    |subscription| subscription.is_subscribed,
+                )))
             }
+            Node::FirstOrder => Ok(bool_value(super::purchases::is_first_order(&self.scope))),
+            Node::Happened(call) => Ok(bool_value(call.holds(&self.scope))),
         }
     }
 

@@ -113,6 +113,10 @@ pub(super) fn suggest_function(name: &str) -> Option<&'static str> {
     let names = FUNCTIONS.iter().map(|f| f.0).chain([
         "matches",
         "happened",
+        "earlier",
+        "ignored",
+        "first_order",
+        "subscriber",
         "has",
         "all",
         "any",

@@ -2,6 +2,7 @@
 
 use super::tree::{Path, Root};
 use super::{EvalSettings, Scope, purchases};
+use crate::customers::audience::SubscriptionSource;
 use crate::customers::member_email::ACCOUNT_FACT;
 use crate::data::reading::{self, ParsingRules, ZONE_ATTRIBUTES};
 use crate::data::signal::Signal;
@@ -19,6 +20,7 @@ pub(super) struct JourneyFields {
     /// happen at most once.
     owner: OnceCell<Option<String>>,
     pub(super) reads_purchases: bool,
+    pub(super) subscriptions: Option<Arc<dyn SubscriptionSource>>,
 }
 
 impl JourneyFields {
@@ -27,6 +29,7 @@ impl JourneyFields {
             outline: base.journey.clone(),
             owner: OnceCell::new(),
             reads_purchases: base.reads_purchases,
+            subscriptions: base.subscriptions.clone(),
         }
     }
 

@@ -4,10 +4,10 @@
 use super::Decoder;
 use super::audience;
 use super::functions::{self, Function};
-use super::happened;
-use super::purchases::RecentPurchases;
+use super::happened::{self, HappenedCall, HistoryTest};
+use super::purchases::{FIRST_ORDER, RecentPurchases};
 use super::tree::{Macro, MacroKind, Node, Op, Path, Root};
-use crate::customers::audience::{AudienceKey, AudienceOptions, Measure};
+use crate::customers::audience::{AudienceKey, AudienceOptions, Measure, NEWSLETTER_KEY};
 use crate::data::list::TAGS_ATTRIBUTE;
 use crate::data::value::Value;
 use crate::language::compiled::FactPath;
@@ -33,6 +33,10 @@ pub(super) struct Mentions {
     pub(super) happened: BTreeSet<String>,
     pub(super) audiences: BTreeSet<String>,
     pub(super) measures: Vec<Arc<Measure>>,
+    /// The functions that are called in a way that needs [`Feature::CustomerConditions`].
+    ///
+    /// [`Feature::CustomerConditions`]: crate::feature::Feature::CustomerConditions
+    pub(super) newer_functions: BTreeSet<&'static str>,
 }
 
 pub(super) struct Lowering {
@@ -254,18 +258,11 @@ impl Lowering {
 
     fn lower_function(&mut self, call: &CallExpr, depth: usize) -> LowerResult {
         let name = call.func_name.as_str();
-        if name == happened::FUNCTION_NAME {
-            let call = happened::lower(call)?;
-            if let Some(options) = &self.audience {
-                let measure = audience::compile_happened(call, options)?;
-                return Ok(self.register_measure(measure));
-            }
-            if call.condition.is_some() {
-                return Err("calls `happened` with a condition, which only an audience can use; save it as an audience, and \
-                            test that with `in_audience(NAME)`".to_owned());
-            }
-            self.found.happened.insert(call.kind.clone());
-            return Ok(Node::Happened(call));
+        if happened::FUNCTION_NAMES.contains(&name) {
+            return self.lower_history_call(happened::lower(call)?);
+        }
+        if [FIRST_ORDER, audience::SUBSCRIBER].contains(&name) {
+            return self.lower_customer_question(call);
         }
 
         if audience::TOTAL_FUNCTIONS.contains(&name) && call.target.is_none() {
@@ -276,15 +273,15 @@ impl Lowering {
                 ));
             };
             let measure = audience::compile_total(call, options)?;
+            if !measure.has_period() {
+                self.found.newer_functions.insert("count");
+            }
             return Ok(self.register_measure(measure));
         }
 
         if let Some(recent) = RecentPurchases::lower(call) {
             if self.audience.is_none() {
-                return Err(format!(
-                    "gives `purchases.{name}` a period, which only an audience can do; save the condition as an audience, \
-                     and test it with `in_audience(NAME)`"
-                ));
+                self.found.newer_functions.insert("purchases");
             }
             self.found.has_recent_purchases = true;
             return recent.map(Node::RecentPurchases);
@@ -351,6 +348,64 @@ impl Lowering {
             (Function::HasTag, _) => self.lower_has_tag(call, nodes)?,
             _ => Node::Call(function, nodes),
         })
+    }
+
+    /// Lowers a call of `happened`, `earlier` or `ignored`.
+    fn lower_history_call(&mut self, call: HappenedCall) -> LowerResult {
+        let name = call.test.function_name();
+        if call.test != HistoryTest::Happened {
+            self.found.newer_functions.insert(name);
+        }
+
+        let Some(options) = self.audience.clone() else {
+            if call.condition.is_some() {
+                return Err(format!(
+                    "calls `{name}` with a condition, which only an audience can use; save it as an audience, and \
+                     test that with `in_audience(NAME)`"
+                ));
+            }
+            self.found.happened.insert(call.kind.clone());
+            return Ok(Node::Happened(call));
+        };
+
+        if call.test == HistoryTest::Earlier {
+            return Err(
+                "calls `earlier`, but an audience handles no signal; use `happened`".to_owned()
+            );
+        }
+        let happened = self.register_measure(audience::compile_happened(&call, &options)?);
+        let HistoryTest::Ignored(reaction) = call.test else { return Ok(happened) };
+
+        // A plain `&&` would make `why` take the two halves for parts of the condition.
+        let sent =
+            self.register_measure(audience::compile_tracked_sends(&call, reaction, &options)?);
+        Ok(Node::Not(Box::new(Node::Or(vec![Node::Not(Box::new(sent)), happened]))))
+    }
+
+    /// Lowers `first_order()` or `subscriber()`.
+    fn lower_customer_question(&mut self, call: &CallExpr) -> LowerResult {
+        let name = call.func_name.as_str();
+        if call.target.is_some() || !call.args.is_empty() {
+            return Err(format!(
+                "calls `{name}` incorrectly: it takes no arguments, as in `{name}()`"
+            ));
+        }
+
+        let is_audience = self.audience.is_some();
+        if name == FIRST_ORDER {
+            if is_audience {
+                return Err("calls `first_order`, but an audience handles no order; use `purchases.count == 1`".to_owned());
+            }
+            self.found.newer_functions.insert(FIRST_ORDER);
+            return Ok(Node::FirstOrder);
+        }
+
+        self.found.newer_functions.insert(audience::SUBSCRIBER);
+        if !is_audience {
+            return Ok(Node::Subscriber);
+        }
+        self.found.topics.insert(NEWSLETTER_KEY.to_owned());
+        Ok(Node::Subscribed(NEWSLETTER_KEY.to_owned()))
     }
 
     fn lower_has_tag(&mut self, call: &CallExpr, mut arguments: Vec<Node>) -> LowerResult {

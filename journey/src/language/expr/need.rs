@@ -14,7 +14,7 @@ pub(super) fn needs_missing_path(node: &Node, is_missing: &dyn Fn(&Path) -> bool
     match node {
         Node::Literal(_) | Node::Local | Node::Has(_) | Node::Happened(_) => false,
         Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => false,
-        Node::RecentPurchases(_) => false,
+        Node::RecentPurchases(_) | Node::FirstOrder | Node::Subscriber => false,
         Node::Call(Function::HasTag, arguments) => arguments.first().is_some_and(unknown),
         Node::Path(path) => is_missing(path),
         Node::Select(operand, _)

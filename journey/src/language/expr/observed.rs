@@ -88,6 +88,8 @@ fn is_constant(node: &Node) -> bool {
             | Node::InAudience(_)
             | Node::Subscribed(_)
             | Node::RecentPurchases(_)
+            | Node::FirstOrder
+            | Node::Subscriber
     ) && operands(node).into_iter().all(is_constant)
 }
 

@@ -9,14 +9,16 @@ use super::{EvalSettings, Expression, Scope, happened};
 use crate::customers::customer::Customer;
 use crate::data::time::{Span, Time};
 use crate::data::value::Value;
+use crate::executions::execution::Execution;
 use crate::language::compiled::FactPath;
 use crate::language::template::amount::minor_digits;
 use cel::common::ast::{CallExpr, Expr, LiteralValue};
 
 pub(crate) const PURCHASES_ROOT: &str = "purchases";
 pub(crate) const PURCHASE_FIELDS: [&str; 5] = ["count", "spent", "average", "first_at", "last_at"];
-/// The values that an audience can limit to a period.
+/// The values that a condition can limit to a period.
 pub(super) const PERIOD_FUNCTIONS: [&str; 2] = ["purchases.count", "purchases.spent"];
+pub(super) const FIRST_ORDER: &str = "first_order";
 const MILLIONTHS_PER_UNIT: f64 = 1e6;
 
 impl FactPath {
@@ -64,7 +66,15 @@ fn to_amount(millionths: i128) -> Value {
     Value::Double(millionths as f64 / MILLIONTHS_PER_UNIT)
 }
 
-/// `purchases.count(90d)` or `purchases.spent(90d)` in an audience's condition.
+/// Whether the customer had placed no other order by the time of the signal that is being handled,
+/// or else of the last one that started or moved the execution.
+pub(super) fn is_first_order(scope: &Scope<'_>) -> bool {
+    let handled = scope.signal.map(|signal| signal.occurred_at(scope.now));
+    let time = handled.or_else(|| scope.execution.map(Execution::last_move_by_signal));
+    !scope.customer.has_several_orders_by(time.unwrap_or(scope.now))
+}
+
+/// `purchases.count(90d)` or `purchases.spent(90d)`.
 #[derive(Debug)]
 pub(super) struct RecentPurchases {
     /// The call, in a standard form.
@@ -126,8 +136,13 @@ impl EvalSettings {
 impl Expression {
     /// Whether the expression reads the customer's orders.
     pub fn reads_purchases(&self) -> bool {
-        self.mentions.has_recent_purchases
+        self.calls_purchase_function()
             || self.mentions.facts.iter().any(FactPath::is_purchase_value)
+    }
+
+    /// Whether it reads them with a function, which no fact can replace.
+    pub(crate) fn calls_purchase_function(&self) -> bool {
+        self.mentions.has_recent_purchases || self.mentions.newer_functions.contains(FIRST_ORDER)
     }
 
     /// The facts that only a signal can provide.

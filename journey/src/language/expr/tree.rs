@@ -33,9 +33,12 @@ pub(super) enum Node {
     /// `happened`, `count` or `sum` in an audience's condition.
     Measure(Arc<Measure>),
     InAudience(AudienceKey),
-    /// `subscribed` in an audience's condition, with its topic.
+    /// `subscribed` or `subscriber` in an audience's condition, with the key of the stored answer.
     Subscribed(String),
     RecentPurchases(RecentPurchases),
+    FirstOrder,
+    /// `subscriber` in a journey.
+    Subscriber,
 }
 
 impl Node {
@@ -71,6 +74,7 @@ impl Node {
     fn any_operand(&self, test: &dyn Fn(&Node) -> bool) -> bool {
         match self {
             Node::Literal(_) | Node::Local | Node::Path(_) | Node::RecentPurchases(_) => false,
+            Node::FirstOrder | Node::Subscriber => false,
             Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) | Node::Subscribed(_) => {
                 false
             }

@@ -28,6 +28,35 @@ pub(crate) fn next_stages(stage: &Stage) -> impl Iterator<Item = usize> {
         .chain(stage.groups().iter().map(|group| group.to))
 }
 
+/// For each stage, whether every way on leads to `target` without the customer's help, and without
+/// passing `avoided`.
+pub(crate) fn always_reaches(
+    compiled: &CompiledJourney,
+    target: usize,
+    avoided: usize,
+) -> Vec<bool> {
+    let mut reaches = vec![false; compiled.stages.len()];
+    reaches[target] = true;
+    loop {
+        let mut stages = compiled.stages.iter().enumerate();
+        let found = stages.position(|(index, stage)| {
+            let moves_by_itself = stage.split.is_some()
+                || stage.transitions.iter().any(|way| {
+                    let is_delay = matches!(way.trigger, Trigger::After(_) | Trigger::At(_));
+                    way.otherwise || (is_delay && way.to.is_some() && way.when.is_none())
+                });
+            !reaches[index]
+                && index != avoided
+                && moves_by_itself
+                && next_stages(stage).all(|next| reaches[next])
+        });
+        match found {
+            Some(index) => reaches[index] = true,
+            None => return reaches,
+        }
+    }
+}
+
 /// For each stage, whether it is in `open` or can be reached from there by following `step`.
 pub(crate) fn reachable_stages(
     compiled: &CompiledJourney,

@@ -59,12 +59,12 @@ fn check_own_trigger(
 ) {
     let mut tests = tests.into_iter().flatten();
     if let [kind] = on
-        && tests.any(|test| test.happened_signal_types().contains(kind))
+        && tests.any(|test| test.calls_happened_on(kind))
     {
         problems.warning(
             place,
             format!("`happened({kind})` includes the signal that triggers this rule, so it cannot tell whether there was an earlier one"),
-            "to react only to the first one, use `reentry: { mode: never }` or move to another stage",
+            format!("use `earlier({kind})`, which leaves that signal out"),
         );
     }
 }

@@ -51,11 +51,13 @@ impl Template {
                     "could not be parsed because of a bug in Sojourn; please report it",
                 )
             })??;
-        let asks_record =
-            |e: &&Expression| !e.happened_signal_types().is_empty() || !e.audiences().is_empty();
-        if let Some(call) = read.expressions().find(asks_record) {
-            let name =
-                if call.happened_signal_types().is_empty() { "in_audience" } else { "happened" };
+        let journey_function = |call: &Expression| {
+            let happened = (!call.happened_signal_types().is_empty()).then_some("happened");
+            let in_audience = (!call.audiences().is_empty()).then_some("in_audience");
+            call.newer_functions().next().or(happened).or(in_audience)
+        };
+        let refused = read.expressions().find_map(|call| Some((call, journey_function(call)?)));
+        if let Some((call, name)) = refused {
             let why =
                 format!("calls `{name}`, which only a journey can use; pass its result in `with`");
             return Err(error_at(source, (source.find(&call.source).unwrap_or(0), why)));

@@ -15,7 +15,8 @@ use crate::customers::customer::Customer;
 use crate::data::reading;
 use crate::data::signal::Identifier;
 use crate::data::time::Time;
-use crate::executions::decide::AttemptResult;
+use crate::data::value::Value;
+use crate::executions::decide::{AttemptResult, UNTRACKED_KEY};
 use crate::executions::event::{Action, Event, EventKind};
 use crate::executions::execution::Execution;
 use crate::executions::owed::ready_actions;
@@ -99,6 +100,20 @@ impl Outbox {
         let zone = reading::customer_zone(customer);
         self.policy.decide_send(channel, &sent, position, now, zone.as_ref())
     }
+}
+
+/// The result of a message that was sent. An email counts as tracked, unless it is plain text or has
+/// `track: false`.
+pub(super) fn simulated_delivery(action: &Action) -> AttemptResult {
+    let detail = SIMULATED_SKIP_REASON.to_owned();
+    let fields = action.fields();
+    let has_html = fields.contains_key("template") || fields.contains_key("html");
+    let is_tracked = has_html && fields.get("track") != Some(&Value::Bool(false));
+    if is_tracked || !action.kind.has_destination(Destination::Relay) {
+        return AttemptResult::Done { detail };
+    }
+    let result = Value::Map([(UNTRACKED_KEY.to_owned(), Value::Bool(true))].into());
+    AttemptResult::Completed { detail, result }
 }
 
 /// The next thing to do about a customer's messages.
@@ -256,13 +271,12 @@ impl Simulation<'_> {
                         let name = channel(&message.action).unwrap_or_default().to_owned();
                         outbox.sent.entry(customer.clone()).or_default().push((name, message.at));
                     }
-                    let detail = SIMULATED_SKIP_REASON.to_owned();
                     match message.withdrawn {
                         Some(reason) => {
                             (key, message.number, AttemptResult::Skipped { reason: reason.into() })
                         }
                         None if message.action.awaited.is_none() => {
-                            (key, message.number, AttemptResult::Done { detail })
+                            (key, message.number, simulated_delivery(&message.action))
                         }
                         None => {
                             outbox.unanswered.insert((message.execution, message.number));

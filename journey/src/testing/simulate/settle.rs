@@ -1,6 +1,7 @@
 //! Commits the changes that an input causes in a simulation, and gives the new actions their
 //! simulated results.
 
+use super::outbox::simulated_delivery;
 use super::{Key, RecordedAction, SIMULATED_SKIP_REASON, Simulation, WatchedEvent};
 use crate::customers::plan::Catalog;
 use crate::customers::turn::{Changes, ExecutionKey, TurnInput};
@@ -10,6 +11,7 @@ use crate::executions::event::EventKind;
 use crate::executions::evolve::evolve;
 use crate::executions::execution::Execution;
 use crate::executions::owed::{needs_queue_release, next_wake_up_time};
+use crate::language::action_kind::Destination;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -180,6 +182,14 @@ impl Simulation<'_> {
             || recorded.action.kind.changes_tags()
             || recorded.action.recipient_group().is_some()
             || self.execution(key).is_some_and(|state| self.is_for_outbox(state, &recorded.action));
-        (!waits).then(skipped)
+        if waits {
+            return None;
+        }
+
+        let version =
+            self.execution(key).and_then(|run| self.journeys.version(&key.journey, run.version));
+        let is_email = recorded.action.kind.has_destination(Destination::Relay);
+        let is_followed = is_email && version.is_some_and(|version| version.uses.reactions);
+        Some(if is_followed { simulated_delivery(&recorded.action) } else { skipped() })
     }
 }

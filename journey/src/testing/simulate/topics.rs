@@ -43,4 +43,9 @@ impl SubscriptionSource for SimulatedSubscriptions {
         });
         Some(all.collect())
     }
+
+    fn newsletter(&self, customer: &Customer) -> Option<TopicSubscription> {
+        let is_subscribed = customer.has_subscribed_with_address();
+        Some(TopicSubscription { is_subscribed, chosen_at: None })
+    }
 }

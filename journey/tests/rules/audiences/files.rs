@@ -87,7 +87,7 @@ fn a_condition_is_rejected_if_membership_changes_cannot_be_tracked() {
         ("now == timestamp(customer.ends)", NOW_USAGE_ERROR),
         ("customer.dates.exists(d, timestamp(d) < now)", NOW_USAGE_ERROR),
         ("customer.ends < now", "write `timestamp(customer.ends)`"),
-        ("count(shop.order) > 1", "calls `count` incorrectly"),
+        ("count(shop.order, 30d, true, true) > 1", "calls `count` incorrectly"),
         ("sum(shop.order, 30d) > 1", "calls `sum` incorrectly"),
         ("count(shop.order, 0s) > 1", "which is not a period"),
         ("count(customer.a.joined, 1d) > 1", "which is not a signal type"),

@@ -47,6 +47,8 @@ fn note_paths_are_distinguished_from_fact_paths() {
         ("vars.action/check", NoteKey::NewestAction("check")),
         ("vars.round/stage/a/repeat/0/do/0", NoteKey::NewestRound("stage/a/repeat/0/do/0")),
         ("vars.move/from", NoteKey::PreviousStage),
+        ("vars.move/signals", NoteKey::MovingSignals),
+        ("vars.email/list", NoteKey::Emails),
         ("vars.start/form", NoteKey::FromForm),
         ("vars.start/address", NoteKey::EntryAddress),
         ("vars.start/stated", NoteKey::StatedStart),

@@ -8,6 +8,7 @@ use sojourn_engine::batch::recipients::broadcast_using_audience;
 use sojourn_engine::catalog::{CatalogState, View};
 use sojourn_engine::convert::api::problem_to_proto;
 use sojourn_journey::customers::audience::Audience;
+use sojourn_journey::customers::audience::NEWSLETTER_KEY;
 use sojourn_journey::data::reading::is_compact_local_time;
 use sojourn_journey::data::time::Span;
 use sojourn_journey::feature::Feature;
@@ -43,6 +44,9 @@ pub(super) async fn parse(
     let parsed = run_blocking_read(move || Ok(Audience::parse_with(&text, rules))).await?;
     if parsed.as_ref().is_ok_and(|audience| audience.when.reads_purchases()) {
         api.require_feature(Feature::PurchaseLedger)?;
+    }
+    if parsed.as_ref().is_ok_and(|audience| audience.when.newer_functions().next().is_some()) {
+        api.require_feature(Feature::CustomerConditions)?;
     }
     Ok(parsed.map(Arc::new).map_err(|problems| problems.iter().map(problem_to_proto).collect()))
 }
@@ -186,7 +190,7 @@ fn tag_and_topic_warnings(
     let mut warnings = Vec::from_iter(as_text.map(tags_as_text_warning));
 
     let policy = api.actions.contact_policy(space).unwrap_or_default();
-    for topic in audience.when.topics() {
+    for topic in audience.when.topics().iter().filter(|topic| *topic != NEWSLETTER_KEY) {
         if let Err(message) = policy.require_topic(topic) {
             warnings.push((message, "this test selects nobody until the topic exists".to_owned()));
         }

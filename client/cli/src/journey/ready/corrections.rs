@@ -1,4 +1,4 @@
-//! `journey ready corrections`: says what live copies of ready journeys get wrong.
+//! `journey ready corrections`: says what live journeys get wrong.
 
 use crate::exit::CliError;
 use crate::{GlobalOpts, Output};
@@ -26,7 +26,11 @@ pub(super) async fn list(
     }
 
     for correction in &corrections {
-        let state = if correction.edited { "edited" } else { "unedited" };
+        let state = match (correction.own, correction.edited) {
+            (true, _) => "in its own rules",
+            (false, true) => "edited",
+            (false, false) => "unedited",
+        };
         output.data(format_args!("{} ({state})", correction.journey));
         for fault in &correction.faults {
             output.data(format_args!("  {}", fault.problem));
@@ -41,7 +45,8 @@ pub(super) async fn list(
     if corrections.is_empty() {
         output.talk("no journey needs a correction");
     } else if args.journey.is_none() {
-        output.talk("name a journey to see what to change; the console corrects an unedited one in one step");
+        output
+            .talk("name a journey to see what to change; the console can correct most in one step");
     }
     Ok(())
 }
@@ -52,6 +57,6 @@ fn to_json(correction: &v1::ReadyCorrection) -> Value {
     ));
     json!({
         "journey": correction.journey, "title": correction.title, "version": correction.version,
-        "edited": correction.edited, "faults": faults, "text": correction.text, "tests": correction.tests,
+        "edited": correction.edited, "own": correction.own, "faults": faults, "text": correction.text, "tests": correction.tests,
     })
 }

@@ -9,8 +9,8 @@ use crate::executions::demand::{Demand, DemandMessage, reports_setback};
 use crate::executions::event::{Action, Event, EventKind};
 use crate::executions::execution::{EventTimes, Execution, RecentSignal, Status, TimerKind, Visit};
 use crate::executions::notes::NoteKey;
-use crate::language::compiled::{CompiledJourney, Trigger};
-use crate::language::lint::flow::next_stages;
+use crate::language::compiled::CompiledJourney;
+use crate::language::lint::flow::always_reaches;
 use crate::language::place::{Part, Place};
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -150,31 +150,6 @@ impl Outcome {
         !self.state.is_ended()
             && target != waiting
             && always_reaches(compiled, target, waiting)[here]
-    }
-}
-
-/// For each stage, whether every way on leads to `target` without the customer's help, and without
-/// passing `avoided`.
-fn always_reaches(compiled: &CompiledJourney, target: usize, avoided: usize) -> Vec<bool> {
-    let mut reaches = vec![false; compiled.stages.len()];
-    reaches[target] = true;
-    loop {
-        let mut stages = compiled.stages.iter().enumerate();
-        let found = stages.position(|(index, stage)| {
-            let moves_by_itself = stage.split.is_some()
-                || stage.transitions.iter().any(|way| {
-                    let is_delay = matches!(way.trigger, Trigger::After(_) | Trigger::At(_));
-                    way.otherwise || (is_delay && way.to.is_some() && way.when.is_none())
-                });
-            !reaches[index]
-                && index != avoided
-                && moves_by_itself
-                && next_stages(stage).all(|next| reaches[next])
-        });
-        match found {
-            Some(index) => reaches[index] = true,
-            None => return reaches,
-        }
     }
 }
 
