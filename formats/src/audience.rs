@@ -39,6 +39,7 @@ use crate::encoding::FileError;
 use crate::mapping::DateOrder;
 use crate::number_columns::is_code_heading;
 use crate::table::list::ListFile;
+use crate::{NamedFile, RejectedRows};
 use bytes::Bytes;
 use lists_and_topics::ListColumnMode;
 use personal_details::PersonalDetailSurvey;
@@ -180,6 +181,29 @@ impl AudienceFile {
     /// As for [`AudienceFile::from_bytes`].
     pub fn open(path: &Path, options: ListOptions) -> Result<AudienceFile, String> {
         Ok(AudienceFile::scan_file(ListFile::from_path(path)?, options)?)
+    }
+
+    /// Opens a file of an import job, of up to 10 million rows.
+    ///
+    /// # Errors
+    /// As for [`AudienceFile::from_bytes`].
+    #[doc(hidden)]
+    pub fn from_stored(file: &NamedFile, options: ListOptions) -> Result<AudienceFile, FileError> {
+        AudienceFile::scan_file(ListFile::from_stored(file)?, options)
+    }
+
+    /// Writes the rejected rows with their cells.
+    ///
+    /// # Errors
+    /// The file can no longer be read, or the output cannot be written.
+    #[doc(hidden)]
+    pub fn write_rejected(&self, mut rejected: RejectedRows<'_>) -> std::io::Result<()> {
+        rejected.write_header(&self.table.headings)?;
+        let written = self.table.for_each_row(|part, row| {
+            let entry = self.table.part_name(part);
+            rejected.offer(entry, row.line, &row.cells).map_err(|error| error.to_string())
+        });
+        written.map(drop).map_err(std::io::Error::other)
     }
 
     fn scan_file(input: ListFile, mut options: ListOptions) -> Result<AudienceFile, FileError> {

@@ -8,13 +8,15 @@ use super::consent::{FileConsent, OptOutMark};
 use super::currencies::{CURRENCY_FIELD, split_symbol};
 use super::data_fields::with_text_field;
 use super::header::{
-    CellType, Field, Header, ResolvedColumns, strip_id_type_suffixes, unreadable_error,
+    CellType, Field, Header, ResolvedColumns, find_column_index, strip_id_type_suffixes,
+    unreadable_error,
 };
 use super::ids::RowIdGenerator;
 use super::names::{self, ActivityNameConverter};
 use super::notes::Notes;
 use super::open::OpenedFile;
 use super::order_items::RepeatedOrderDetector;
+use super::rejected::TableRows;
 use super::table::{Preamble, Rows};
 use super::values::{self, excerpt_for_error};
 use super::whole_numbers::float_to_integer_text;
@@ -131,6 +133,14 @@ impl CsvRows {
             gathered: None,
             notes,
         })
+    }
+
+    pub fn into_table(self) -> TableRows {
+        let headings = self.columns.names;
+        let gathered_by = self.mapping.gather.order_number.as_deref();
+        let order_column =
+            gathered_by.and_then(|name| find_column_index(&headings, "gather", name).ok());
+        TableRows { headings, rows: self.rows, order_column }
     }
 
     /// The orders that have been read, if the rows are gathered.

@@ -16,6 +16,11 @@ pub struct EncodingError {
 }
 
 impl EncodingError {
+    /// Completes [`EncodingError::without_flags`] for the user of a command.
+    #[doc(hidden)]
+    pub const FLAG_ADVICE: &str =
+        " with --encoding, such as windows-1252 (Western Europe) or windows-1250 (Central Europe)";
+
     /// The cause of a failed read, if it is the encoding.
     pub(crate) fn from_io(error: &io::Error) -> Option<&EncodingError> {
         error.get_ref()?.downcast_ref()
@@ -35,11 +40,7 @@ impl EncodingError {
 
 impl fmt::Display for EncodingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} with --encoding, such as windows-1252 (Western Europe) or windows-1250 (Central Europe)",
-            self.without_flags()
-        )
+        write!(f, "{}{}", self.without_flags(), EncodingError::FLAG_ADVICE)
     }
 }
 

@@ -16,6 +16,7 @@ mod course;
 mod csv;
 mod currencies;
 mod data_fields;
+mod date_order;
 mod dates;
 mod days;
 mod encoding;
@@ -49,10 +50,13 @@ mod problems;
 pub mod ready;
 mod receipt;
 mod records;
+mod rejected;
 mod settings;
 mod spool;
 mod stages;
+mod stored;
 mod table;
+mod temporary;
 mod unpack;
 mod upload;
 mod values;
@@ -77,10 +81,13 @@ pub use open::read_text;
 pub use orders::GatherSettings;
 pub use people::IdentifierGraph;
 pub use receipt::{fate_json, receipt_json};
+pub use rejected::RejectedRows;
 pub use settings::ReadSettings;
-pub use spool::{Spool, SpooledRow, SpooledRows};
+pub use spool::{Spool, SpooledRow, SpooledRows, person_hash};
+pub use stored::NamedFile;
+pub use temporary::with_temporary_folder;
 #[doc(hidden)]
-pub use unpack::{ReadTimeout, read_until};
+pub use unpack::{ReadTimeout, convert_for_upload, read_until};
 pub use upload::{LogUpload, UploadOutline};
 pub use values::{fold, squash};
 
@@ -352,6 +359,15 @@ impl Reader {
         notes
     }
 
+    /// The column of order numbers, if the rows so far seem to be the items of orders.
+    #[doc(hidden)]
+    pub fn column_to_gather(&self) -> Option<&str> {
+        match &self.rows {
+            FormatReader::Csv(rows) => rows.order_items()?.column_to_gather(),
+            _ => None,
+        }
+    }
+
     /// The signal types read so far whose names had to be changed, with their original names:
     /// (`Create_Fine`, `Create Fine`).
     pub fn titles(&self) -> impl Iterator<Item = (&str, &str)> {
@@ -423,12 +439,6 @@ impl Reader {
     /// The number of bytes read from the file so far, before decompression.
     pub fn bytes_read(&self) -> u64 {
         self.read.load(std::sync::atomic::Ordering::Relaxed)
-    }
-
-    /// A shared handle to the counter behind [`Reader::bytes_read`].
-    #[doc(hidden)]
-    pub fn bytes_read_counter(&self) -> Arc<AtomicU64> {
-        self.read.clone()
     }
 
     /// The file's size in bytes; `None` if it is unknown, as for standard input.

@@ -8,7 +8,9 @@ use sojourn_journey::data::reading;
 use sojourn_types::Identifier;
 
 /// The format of an input file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, clap::ValueEnum,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
     /// A table with a header row: delimited text, an Excel workbook (also `xlsx`) or a Parquet file
@@ -28,7 +30,9 @@ pub enum Format {
 }
 
 /// The order of day and month in a date such as 05/03/2026.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, clap::ValueEnum)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, clap::ValueEnum,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum DateOrder {
     /// Day first: 05/03 is 5 March.

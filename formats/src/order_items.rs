@@ -77,6 +77,12 @@ impl RepeatedOrderDetector {
         }
     }
 
+    /// The column to gather by, if some orders have several rows and each order is one event.
+    pub fn column_to_gather(&self) -> Option<&str> {
+        let has_items = self.repeated > 0 && self.orders.len() == self.events.len();
+        (has_items && self.can_gather).then_some(&self.column)
+    }
+
     pub fn note(&self) -> Option<String> {
         let column = &self.column;
         let line = self.first_line;

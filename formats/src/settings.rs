@@ -1,7 +1,7 @@
 //! The full set of options for reading a file, and the opening of files with them.
 
 use super::encoding::check_encoding;
-use super::mapping::{Format, Mapping, MappingFile, format_by_extension};
+use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::memberships::{MatchedDepartures, MembershipColumns};
 use super::names::TypeNames;
 use super::number_columns::{DetectionCache, NumberColumns};
@@ -10,7 +10,8 @@ use super::orders::GatherSettings;
 use super::orders::export::{Shop, currency_code};
 use super::presets::exports::Exports;
 use super::records::{self, JsonRecordReader};
-use super::unpack::{self, UnpackOptions};
+use super::stored::NamedFile;
+use super::unpack::{self, SeekableSource, UnpackOptions};
 use super::{FormatReader, ImportConsentReader, OpenError, Reader};
 use bytes::Bytes;
 use sha2::Digest as _;
@@ -80,6 +81,10 @@ pub struct ReadSettings {
     pub(crate) detected: DetectionCache,
     /// Set by [`ReadSettings::read_consent`]. Without it, consent columns are ordinary data.
     pub(crate) consent: Option<ImportConsentReader>,
+    /// Whether the mapping says `detect_numbers = false`.
+    keeps_numbers_as_text: bool,
+    /// Set by [`ReadSettings::read_stored`].
+    stored_files: Arc<[NamedFile]>,
     /// The path of the file being read, since files in different folders can have the same name.
     pub(crate) path: Option<String>,
     /// Whether to parse only each row's activity, skipping its customer, time and data. Used for
@@ -117,8 +122,7 @@ struct ExtraMappingKeys {
     missing: Vec<String>,
     #[serde(default)]
     consent: Vec<String>,
-    #[serde(default)]
-    detect_numbers: bool,
+    detect_numbers: Option<bool>,
     #[serde(default)]
     text_columns: Vec<String>,
 }
@@ -168,7 +172,8 @@ impl ReadSettings {
             stage_columns,
             missing,
             consent_answers: consent,
-            detect_numbers,
+            detect_numbers: detect_numbers == Some(true),
+            keeps_numbers_as_text: detect_numbers == Some(false),
             text_columns,
             gather,
             membership,
@@ -241,19 +246,54 @@ impl ReadSettings {
         Err(problem.to_owned())
     }
 
+    /// Makes the names of an import job's files, which must differ, stand for their stored copies.
+    #[doc(hidden)]
+    pub fn read_stored(&mut self, files: &[NamedFile]) {
+        self.stored_files = files.into();
+        self.max_bytes = UnpackOptions::for_stored_file().max_bytes;
+    }
+
+    fn locate<'a>(&'a self, name: &'a Path) -> &'a Path {
+        let stored = self.stored_files.iter().find(|file| file.name == name);
+        stored.map_or(name, |file| &file.path)
+    }
+
+    /// Whether a file can be read more than once.
+    pub(crate) fn is_regular_file(&self, name: &Path) -> bool {
+        self.locate(name).is_file()
+    }
+
+    /// Reads amounts as numbers, and dates in the order that they show, unless the mapping has
+    /// decided. Returns the order if it was detected. Pipes cannot be examined in advance, so with
+    /// one among `files` this does nothing.
+    #[doc(hidden)]
+    pub fn detect_formats(&mut self, files: &[PathBuf]) -> Option<DateOrder> {
+        if !files.iter().all(|path| self.is_regular_file(path)) {
+            return None;
+        }
+        self.detect_numbers = !self.keeps_numbers_as_text;
+        if self.date_order.is_some() {
+            return None;
+        }
+
+        self.date_order = crate::date_order::detect(self, files);
+        self.date_order
+    }
+
     /// Opens a file; `-` is the standard input.
     ///
     /// # Errors
     /// As [`Reader::open`].
     pub fn open(&self, path: &Path) -> Result<Reader, OpenError> {
-        let file = Some(path).filter(|path| path.is_file());
+        let file = Some(path).filter(|path| self.is_regular_file(path));
         if file.is_none() {
             // Fail before waiting for the standard input.
             self.format_of(path).map_err(OpenError::Mapping)?;
             check_not_directory(path).map_err(OpenError::File)?;
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let open = |options: &UnpackOptions| open::open_with(path, self.encoding, options);
+        let stored = self.locate(path);
+        let open = |options: &UnpackOptions| open::open_with(stored, self.encoding, options);
         let mut settings = self.clone();
         settings.path = Some(path.to_string_lossy().into_owned());
         settings.read(&name, file.is_some(), &open).map_err(|e| e.with_path(path))
@@ -265,8 +305,9 @@ impl ReadSettings {
     /// # Errors
     /// A file has bytes that are not valid in its encoding.
     pub fn check_encoding(&self, files: &[PathBuf]) -> Result<(), OpenError> {
-        for path in files.iter().filter(|path| path.is_file()) {
-            if let Ok(opened) = open::open_with(path, self.encoding, &self.unpack_options())
+        for path in files.iter().filter(|path| self.is_regular_file(path)) {
+            if let Ok(opened) =
+                open::open_with(self.locate(path), self.encoding, &self.unpack_options())
                 && !opened.contents.is_table
             {
                 check_encoding(opened.reader)
@@ -282,6 +323,16 @@ impl ReadSettings {
     /// As [`Reader::open`].
     pub fn open_bytes(&self, name: &str, bytes: Bytes) -> Result<Reader, OpenError> {
         self.read(name, true, &|options| open::from_bytes(bytes.clone(), self.encoding, options))
+    }
+
+    pub(crate) fn open_source(
+        &self,
+        name: &str,
+        source: &SeekableSource,
+    ) -> Result<Reader, OpenError> {
+        self.read(name, true, &|options| {
+            open::from_seekable(source.clone(), source.size(), self.encoding, options)
+        })
     }
 
     fn read(
@@ -443,7 +494,7 @@ impl ReadSettings {
     /// The distinct activities in the regular files among `files`, in the order in which they first
     /// appear.
     pub fn activities(&self, files: &[PathBuf]) -> Vec<String> {
-        let files = files.iter().filter(|path| path.is_file());
+        let files = files.iter().filter(|path| self.is_regular_file(path));
         let settings = self.for_survey();
         self.activities_in(files.filter_map(|path| settings.open(path).ok()))
     }

@@ -158,10 +158,7 @@ impl Spool {
     }
 
     fn customer_hash(&self, signal: &Signal) -> u64 {
-        self.people
-            .as_ref()
-            .and_then(|people| people.group_of_signal(signal))
-            .unwrap_or_else(|| customer_of(signal))
+        person_hash(self.people.as_deref(), signal)
     }
 
     /// Statistics about the order and customer keys of the rows so far.
@@ -234,6 +231,13 @@ impl SpooledRows {
             row,
         }))
     }
+}
+
+/// A hash that all rows of one person share.
+#[doc(hidden)]
+pub fn person_hash(people: Option<&IdentifierGraph>, signal: &Signal) -> u64 {
+    let group = people.and_then(|people| people.group_of_signal(signal));
+    group.unwrap_or_else(|| customer_of(signal))
 }
 
 fn customer_of(signal: &Signal) -> u64 {

@@ -18,6 +18,9 @@ pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
 pub(crate) const MAX_PREAMBLE_ROWS: usize = 20;
 /// The maximum number of bytes that are searched for a header.
 const MAX_PREAMBLE_BYTES: usize = 2 << 20;
+/// The last heading in a file of rejected rows. Its column is ignored, so that the corrected rows
+/// are read, and get their IDs, as they would in the original file.
+pub(crate) const REJECTION_HEADING: &str = "Why Sojourn rejected this row";
 /// The number of cells per row that are used to score a candidate separator.
 const SAMPLE_CELLS_PER_ROW: usize = 1_000;
 
@@ -166,19 +169,33 @@ pub(crate) struct Rows<R = Stream> {
     pub record: ByteRecord,
     /// The line on which it starts, from 1.
     pub line: u64,
+    is_at_start: bool,
+    /// The place of [`REJECTION_HEADING`].
+    rejection_column: Option<usize>,
 }
 
 impl<R: Read> Rows<R> {
     fn new(text: R, separator: u8, escape: Option<u8>, line: u64) -> Rows<R> {
         let reader =
             csv_reader(QuoteChecker::new(text, separator, escape, line), separator, escape);
-        Rows { reader, separator, record: ByteRecord::new(), line }
+        let record = ByteRecord::new();
+        Rows { reader, separator, record, line, is_at_start: true, rejection_column: None }
     }
 
     /// Moves to the next row, and returns whether there is one.
     pub fn advance(&mut self) -> Result<bool, String> {
         let more = self.reader.read_byte_record(&mut self.record);
         self.line = self.reader.get_mut().row_lines.pop_front().unwrap_or(self.line);
+
+        let last = self.record.len().saturating_sub(1);
+        if std::mem::take(&mut self.is_at_start)
+            && self.record.get(last) == Some(REJECTION_HEADING.as_bytes())
+        {
+            self.rejection_column = Some(last);
+        }
+        if self.rejection_column == Some(last) {
+            self.record.truncate(last);
+        }
         more.map_err(|error| error.to_string())
     }
 

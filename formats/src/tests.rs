@@ -17,6 +17,7 @@ mod replies;
 #[path = "../../chaos-tests/src/skip.rs"]
 mod skip;
 mod spellings;
+mod stored;
 mod times;
 mod workbooks;
 

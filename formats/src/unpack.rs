@@ -3,6 +3,7 @@
 //! the file is called.
 
 mod archive;
+mod converted;
 mod deadline;
 mod merged;
 mod parquet;
@@ -13,6 +14,7 @@ mod workbook;
 mod workbook_limits;
 
 pub(super) use archive::CHOOSE_ENTRY_ADVICE;
+pub use converted::convert_for_upload;
 pub use deadline::{ReadTimeout, read_until};
 pub(super) use source::SeekableSource;
 pub(super) use workbook::sheet_note;
@@ -34,6 +36,8 @@ const EXPANSION_ALLOWANCE_BYTES: u64 = 64 << 20;
 const MAX_EXPANSION_RATIO: u64 = 2_000;
 /// The most bytes that an upload may expand to.
 const MAX_UNPACKED_UPLOAD_BYTES: u64 = 256 << 20;
+/// The same for a file that an import job keeps on disk.
+const MAX_UNPACKED_STORED_BYTES: u64 = 32 << 30;
 /// The memory that an xz decoder may use, in KiB. `xz -9` needs 65 MiB.
 const MAX_XZ_MEMORY_KIB: u32 = 129 << 10;
 
@@ -71,7 +75,17 @@ pub(super) struct UnpackOptions {
 }
 
 impl UnpackOptions {
-    /// The options for a file that someone has sent to a server.
+    /// The options for a file that an import job keeps on disk.
+    pub fn for_stored_file() -> UnpackOptions {
+        UnpackOptions { max_bytes: Some(MAX_UNPACKED_STORED_BYTES), ..UnpackOptions::default() }
+    }
+
+    /// Whether the file was sent in a single request, and must be read within it.
+    pub fn is_within_request(&self) -> bool {
+        self.max_bytes.is_some_and(|max| max <= MAX_UNPACKED_UPLOAD_BYTES)
+    }
+
+    /// The options for a file that someone has sent to a server in a single request.
     pub fn for_upload() -> UnpackOptions {
         UnpackOptions { max_bytes: Some(MAX_UNPACKED_UPLOAD_BYTES), ..UnpackOptions::default() }
     }
@@ -172,6 +186,7 @@ impl Unpacker {
             let is_xz = start.starts_with(XZ_MAGIC);
             let is_zip = ZIP_MAGIC.iter().any(|magic| start.starts_with(magic));
             let is_parquet = start.starts_with(PARQUET_MAGIC);
+            let is_converted = start.starts_with(converted::MAGIC);
             let source = source.take();
             stream = if is_gzip {
                 self.limit.apply(flate2::bufread::MultiGzDecoder::new(stream))
@@ -192,6 +207,11 @@ impl Unpacker {
                     self.contents.forms.clone(),
                     self.limit.max_bytes,
                 )?)
+            } else if is_converted {
+                let types = converted::read_column_types(&mut stream)?;
+                self.contents.forms.get_or_init(|| types);
+                self.contents.is_table = true;
+                stream
             } else {
                 return Ok(stream);
             };

@@ -13,8 +13,8 @@ use super::encoding::{FileError, check_encoding};
 use super::mapping::{DateOrder, Format, Mapping, MappingFile, format_by_extension};
 use super::unpack::{self, ExpansionLimit, SeekableSource, UnpackOptions};
 use super::{
-    FormatReader, GatherSettings, ImportConsentReader, ImportDefinition, ReadSettings, Reader,
-    TypeNames, open,
+    FormatReader, GatherSettings, ImportConsentReader, ImportDefinition, NamedFile, ReadSettings,
+    Reader, TypeNames, open,
 };
 use bytes::Bytes;
 use columns::Layout;
@@ -29,7 +29,9 @@ const SAMPLES_PER_COLUMN: usize = 3;
 #[doc(hidden)]
 pub struct LogUpload {
     name: String,
-    bytes: Bytes,
+    source: SeekableSource,
+    /// The most bytes that it may expand to.
+    max_bytes: Option<u64>,
     /// The connected applications whose export the file may be.
     sources: Vec<ImportSource>,
     proposes_orders: bool,
@@ -40,8 +42,27 @@ pub struct LogUpload {
 impl LogUpload {
     /// A file whose name has no known extension is read as CSV.
     pub fn new(name: &str, bytes: Bytes) -> LogUpload {
-        let name = name.to_owned();
-        LogUpload { name, bytes, sources: Vec::new(), proposes_orders: false, definition: None }
+        let size = bytes.len() as u64;
+        LogUpload {
+            name: name.to_owned(),
+            source: SeekableSource::new(Cursor::new(bytes), size, Arc::default()),
+            max_bytes: UnpackOptions::for_upload().max_bytes,
+            sources: Vec::new(),
+            proposes_orders: false,
+            definition: None,
+        }
+    }
+
+    /// Like [`LogUpload::new`], for a file of an import job.
+    ///
+    /// # Errors
+    /// The file cannot be opened.
+    pub fn from_stored(file: &NamedFile) -> std::io::Result<LogUpload> {
+        Ok(LogUpload {
+            source: file.open()?,
+            max_bytes: UnpackOptions::for_stored_file().max_bytes,
+            ..LogUpload::new(&file.name.to_string_lossy(), Bytes::new())
+        })
     }
 
     /// Adds the file to a definition's log, unless it is a connected shop's export.
@@ -67,16 +88,26 @@ impl LogUpload {
         type_names: TypeNames,
         preview: &mut EventLogPreview,
     ) -> Result<Reader, String> {
-        let size = self.bytes.len() as u64;
+        self.open_with_settings(mapping, propose, type_names, preview).map(|(reader, _)| reader)
+    }
+
+    /// Like [`LogUpload::open`], and also returns settings that read the file in the same way.
+    ///
+    /// # Errors
+    /// As for [`LogUpload::open`].
+    pub fn open_with_settings(
+        &self,
+        mapping: EventLogMapping,
+        propose: bool,
+        type_names: TypeNames,
+        preview: &mut EventLogPreview,
+    ) -> Result<(Reader, ReadSettings), String> {
         let limit = ExpansionLimit {
             read: Arc::default(),
-            size: Some(size),
-            max_bytes: UnpackOptions::for_upload().max_bytes,
+            size: Some(self.source.size()),
+            max_bytes: self.max_bytes,
         };
-        preview.sheets = unpack::sheet_or_entry_names(
-            SeekableSource::new(Cursor::new(self.bytes.clone()), size, Arc::default()),
-            &limit,
-        );
+        preview.sheets = unpack::sheet_or_entry_names(self.source.clone(), &limit);
 
         let mapping = preview.mapping.insert(mapping);
         let mut layout = self.detect_layout(mapping);
@@ -140,10 +171,11 @@ impl LogUpload {
 
         let mapping = &propose::with_default_activity(&self.name, &layout, &stages, mapping);
         let mut settings = build_read_settings(mapping, &layout)?;
+        settings.max_bytes = self.max_bytes;
         let constant = constant_activity(mapping, &layout);
         settings.mapping.constant = constant.map(|activity| type_names.type_of(activity));
         settings.type_names = type_names;
-        let open = |settings: &ReadSettings| settings.open_bytes(&self.name, self.bytes.clone());
+        let open = |settings: &ReadSettings| settings.open_source(&self.name, &self.source);
         let activities = settings.activities_in(open(&settings.for_survey()).into_iter());
         settings.type_names.assign_all(activities);
 
@@ -176,24 +208,33 @@ impl LogUpload {
                 column.is_number = rows.is_number_column(&column.name);
             }
         }
-        Ok(reader)
+        Ok((reader, settings))
     }
 
     fn open_export(
         &self,
         shop: &ImportSource,
         mapping: &EventLogMapping,
-    ) -> Result<Reader, String> {
+    ) -> Result<(Reader, ReadSettings), String> {
         let mut settings = base_settings(mapping, MappingFile::default())?;
+        settings.max_bytes = self.max_bytes;
         settings.read_orders_of(shop, non_empty(mapping.currency.trim()).as_deref())?;
-        settings.open_bytes(&self.name, self.bytes.clone()).map_err(|error| error.to_string())
+        let reader = settings.open_source(&self.name, &self.source);
+        Ok((reader.map_err(|error| error.to_string())?, settings))
     }
 
     fn detect_layout(&self, mapping: &EventLogMapping) -> Result<Layout, FileError> {
-        let settings = base_settings(mapping, MappingFile::default())?;
+        let mut settings = base_settings(mapping, MappingFile::default())?;
+        settings.max_bytes = self.max_bytes;
+        let options = settings.unpack_options();
         let open_file = || {
-            open::from_bytes(self.bytes.clone(), settings.encoding, &settings.unpack_options())
-                .map_err(|error| error.to_string())
+            open::from_seekable(
+                self.source.clone(),
+                self.source.size(),
+                settings.encoding,
+                &options,
+            )
+            .map_err(|error| error.to_string())
         };
         let mut opened = open_file()?;
         if !opened.contents.is_table {
@@ -224,7 +265,6 @@ fn base_settings(mapping: &EventLogMapping, mut file: MappingFile) -> Result<Rea
     let mut settings = ReadSettings::from(Mapping::from_file(file)?);
     settings.sheet = non_empty(&mapping.sheet);
     settings.missing.clone_from(&mapping.missing);
-    settings.max_bytes = UnpackOptions::for_upload().max_bytes;
     Ok(settings)
 }
 

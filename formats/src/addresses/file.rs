@@ -9,6 +9,7 @@ use crate::mapping::Mapping;
 use crate::table::MAX_PREAMBLE_ROWS;
 use crate::table::list::{ListFile, ListRows, Row};
 use crate::values::squash;
+use crate::{NamedFile, RejectedRows};
 use bytes::Bytes;
 use sojourn_journey::customers::contact::topic::check_name;
 use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
@@ -60,6 +61,8 @@ pub struct SuppressionBatch {
 /// A file of addresses for the suppression list. Its size does not affect the memory used.
 pub struct SuppressionFile {
     rows: Skip<Fuse<ListRows>>,
+    headings: Vec<String>,
+    row_count: u64,
     addresses: Vec<usize>,
     consent: ConsentReader,
     default: SuppressionReason,
@@ -99,6 +102,18 @@ impl SuppressionFile {
         options: &SuppressionOptions,
     ) -> Result<SuppressionFile, FileError> {
         Self::read(ListFile::from_upload(bytes), options)
+    }
+
+    /// Like [`SuppressionFile::open`], for a file of an import job.
+    ///
+    /// # Errors
+    /// As for [`SuppressionFile::open`].
+    #[doc(hidden)]
+    pub fn from_stored(
+        file: &NamedFile,
+        options: &SuppressionOptions,
+    ) -> Result<SuppressionFile, FileError> {
+        Self::read(ListFile::from_stored(file)?, options)
     }
 
     fn read(input: ListFile, options: &SuppressionOptions) -> Result<SuppressionFile, FileError> {
@@ -149,9 +164,11 @@ impl SuppressionFile {
             SuppressionReason::Unspecified | SuppressionReason::Unsubscribed
         );
         let mut has_emails = false;
+        let mut row_count = 0;
         for row in first.into_iter().skip(start).map(Ok).chain(rows) {
             let Row { line, cells, .. } = row?;
             let cell = |n: usize| cells.get(n).map_or("", String::as_str);
+            row_count += 1;
             consent.observe(line, cell);
             has_phones = has_phones || !cell(addresses[0]).contains('@');
             has_emails = has_emails || cell(addresses[0]).contains('@');
@@ -202,7 +219,23 @@ impl SuppressionFile {
             notes,
             subscribed: 0,
             left_over: Vec::new(),
+            headings,
+            row_count,
         })
+    }
+
+    /// The number of rows, not counting the header and empty rows.
+    pub fn row_count(&self) -> u64 {
+        self.row_count
+    }
+
+    /// Writes the rejected rows with their cells, instead of reading any batch.
+    ///
+    /// # Errors
+    /// The output cannot be written.
+    #[doc(hidden)]
+    pub fn write_rejected(self, rejected: RejectedRows<'_>) -> std::io::Result<()> {
+        rejected.write_list(&self.headings, self.rows)
     }
 
     /// Whether the file has a column of topics, and so needs [`SuppressionFile::set_topics`].

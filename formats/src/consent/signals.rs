@@ -48,7 +48,6 @@ struct ImportState {
     /// By address and reason: the time of the latest refusal.
     suppressions: BTreeMap<(String, i32), i64>,
     source: String,
-    is_recorded: bool,
 }
 
 #[derive(Debug)]
@@ -123,11 +122,11 @@ impl ImportConsentReader {
         settings: &ReadSettings,
         files: &[PathBuf],
     ) -> Result<(), OpenError> {
-        for path in files.iter().filter(|path| path.is_file()) {
+        for path in files.iter().filter(|path| settings.is_regular_file(path)) {
             let name = path.to_string_lossy();
             self.survey_file(settings, &name, &|settings| settings.open(path))?;
         }
-        if files.iter().all(|path| path.is_file()) {
+        if files.iter().all(|path| settings.is_regular_file(path)) {
             self.check_answers().map_err(OpenError::Mapping)
         } else {
             Ok(())
@@ -143,6 +142,7 @@ impl ImportConsentReader {
         let file = self.consent_for_file(name).file;
         let mut settings = settings.for_survey();
         settings.consent = Some(self.clone());
+        let is_within_request = settings.unpack_options().is_within_request();
 
         for pass in [ReadPass::Observe, ReadPass::Collect] {
             self.lock_state().files[file].pass = pass;
@@ -152,7 +152,7 @@ impl ImportConsentReader {
             // it.
             while reader.has_columns() && matches!(reader.next_row(), Ok(Some(_))) {
                 let (opt_outs, suppressions) = self.pending();
-                if settings.max_bytes.is_some() && opt_outs + suppressions > MAX_UPLOAD_OPT_OUTS {
+                if is_within_request && opt_outs + suppressions > MAX_UPLOAD_OPT_OUTS {
                     let text = "it has too many opt-outs: use `sojourn signal import`";
                     return Err(OpenError::File(text.to_owned()));
                 }
@@ -200,19 +200,6 @@ impl ImportConsentReader {
     pub(crate) fn columns(&self) -> Vec<ConsentColumn> {
         let state = self.lock_state();
         state.files.iter().flat_map(|file| file.reader.columns()).collect()
-    }
-
-    /// Notes that every file was read to its end, and that the server has answered for every
-    /// opt-out.
-    pub fn mark_recorded(&self) {
-        self.lock_state().is_recorded = true;
-    }
-
-    /// Whether stopping the import now can lose opt-outs. Even with none pending, some may be
-    /// unread or unacknowledged.
-    pub fn may_be_unrecorded(&self) -> bool {
-        let state = self.lock_state();
-        !state.is_recorded && state.files.iter().any(FileState::has_consent)
     }
 
     /// What the user should know about the consent in the rows so far.

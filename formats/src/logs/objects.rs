@@ -21,7 +21,7 @@ pub fn read_objects(
         return Ok((objects, reopen().map_err(unreadable)?));
     }
     let mut copied = || -> io::Result<_> {
-        let mut copy = tempfile::tempfile()?;
+        let mut copy = crate::temporary::temporary_file()?;
         let size = io::copy(&mut opened.reader, &mut copy)?;
         copy.rewind()?;
         Ok((copy, size))

@@ -97,6 +97,10 @@ impl ExportRows {
         })
     }
 
+    pub fn into_table(self) -> crate::rejected::TableRows {
+        self.layout.into_table(self.rows)
+    }
+
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
         while let Some(order) = self.next_order()? {
             if let Some(signal) = self.read_order(&order).transpose() {

@@ -57,7 +57,7 @@ impl Sorter {
 
     fn write_sorted_run(&mut self) -> io::Result<File> {
         self.places.sort_unstable();
-        let mut file = BufWriter::new(tempfile::tempfile()?);
+        let mut file = BufWriter::new(crate::temporary::temporary_file()?);
         for (key, (begin, end)) in self.places.drain(..) {
             file.write_all(&key.group.to_le_bytes())?;
             file.write_all(&key.time.to_le_bytes())?;

@@ -7,6 +7,7 @@ use crate::encoding::{FileError, check_encoding};
 use crate::mapping::parse_encoding;
 use crate::open::{self, OpenedFile};
 use crate::records::table::{JsonTable, is_json};
+use crate::stored::NamedFile;
 use crate::unpack::{
     self, CHOOSE_ENTRY_ADVICE, ExpansionLimit, SeekableSource, Stream, UnpackOptions,
 };
@@ -113,6 +114,11 @@ impl ListFile {
         )
     }
 
+    pub fn from_stored(file: &NamedFile) -> Result<ListFile, String> {
+        let source = file.open().map_err(|error| error.to_string())?;
+        Ok(ListFile::new(source, UnpackOptions::for_stored_file()))
+    }
+
     /// Sets the encoding by its name, unless that is empty.
     pub fn with_encoding(mut self, name: &str) -> Result<ListFile, String> {
         if !name.is_empty() {
@@ -122,7 +128,7 @@ impl ListFile {
     }
 
     pub fn is_upload(&self) -> bool {
-        self.options.max_bytes.is_some()
+        self.options.is_within_request()
     }
 
     /// The sheets of a workbook, or the files in an archive.

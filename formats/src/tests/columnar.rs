@@ -4,6 +4,7 @@ use super::exports::{BASE_MAPPING, open, read_rows_and_notes, settings};
 use parquet::data_type::{ByteArrayType, FixedLenByteArrayType};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
+use std::io::{Read as _, Seek as _};
 use std::sync::Arc;
 
 const INTERVAL: &str = "required fixed_len_byte_array(12) x (INTERVAL);";
@@ -54,6 +55,23 @@ fn a_parquet_interval_is_read_as_a_duration_at_any_depth() {
             read_rows_and_notes(open("a.parquet", parquet_file(&columns), BASE_MAPPING));
         assert_eq!(found, [format!("a {}", data.replace('*', "P14M2DT1H1.5S"))]);
     }
+}
+
+#[test]
+fn a_server_reads_lists_only_after_the_client_has_converted_the_file() {
+    let convert = |columns: &str| {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, parquet_file(columns)).unwrap();
+        crate::convert_for_upload(file.path()).unwrap()
+    };
+    assert!(convert(INTERVAL).is_none());
+
+    let mut converted = convert(&format!("repeated group g {{ {INTERVAL} }}")).unwrap();
+    let mut bytes = Vec::new();
+    converted.rewind().unwrap();
+    converted.read_to_end(&mut bytes).unwrap();
+    let (found, _) = read_rows_and_notes(open("a.parquet", bytes, BASE_MAPPING));
+    assert_eq!(found, [r#"a {"g":[{"x":"P14M2DT1H1.5S"}]}"#]);
 }
 
 #[test]

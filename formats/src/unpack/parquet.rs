@@ -70,7 +70,7 @@ fn convert_to_csv(
     if let Some(list) = leaves.iter().find(|leaf| max_bytes.is_some() && leaf.max_rep_level() > 0) {
         let name = list.path().parts().first().map_or("", String::as_str);
         let text = format!(
-            "its column {name:?} holds lists or maps, which cannot be uploaded; use `sojourn signal import`"
+            "its column {name:?} holds lists or maps, which only the commands can upload; use one such as `sojourn signal import`"
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }

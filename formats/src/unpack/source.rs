@@ -42,7 +42,7 @@ impl SeekableSource {
 
     /// Copies a stream to a temporary file.
     pub fn copy_of(mut stream: impl Read) -> io::Result<SeekableSource> {
-        let mut file = tempfile::tempfile()?;
+        let mut file = crate::temporary::temporary_file()?;
         let size = io::copy(&mut stream, &mut file)?;
         Ok(SeekableSource::new(file, size, Arc::default()))
     }

@@ -5,6 +5,7 @@ use crate::header::unreadable_error;
 use crate::orders::grouping::OrderRows;
 use crate::presets::exports::OrderExport;
 use crate::problems::Problems;
+use crate::rejected::TableRows;
 use crate::table::header::{Fit, SplitRow};
 use crate::table::{Preamble, Rows};
 use crate::unpack::Stream;
@@ -84,6 +85,11 @@ impl Layout {
         let mut rows = preamble.rows_from(index, separator);
         rows.advance().map_err(unreadable_error)?;
         Ok((layout, rows))
+    }
+
+    pub fn into_table(self, rows: Rows) -> TableRows {
+        let order_column = self.columns.get("number").copied();
+        TableRows { headings: self.headings, rows, order_column }
     }
 
     fn new(export: &'static OrderExport, headings: Vec<String>) -> Layout {

@@ -1,0 +1,136 @@
+//! Writes an import's rejected rows as a CSV file that can be corrected and imported again.
+
+use crate::table::list::Row;
+use crate::table::{REJECTION_HEADING, Rows};
+use crate::{FormatReader, ReadSettings, Reader};
+use sojourn_paths::write::text_cell;
+use sojourn_proto::v1::ImportRowProblem;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashMap};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// The rejected rows of one file. Each of the file's readers can write them with their cells.
+#[doc(hidden)]
+pub struct RejectedRows<'a> {
+    /// The reasons by line, for each file in an archive. Any other file has the empty name.
+    reasons: BTreeMap<String, BTreeMap<u64, String>>,
+    out: &'a mut dyn Write,
+    width: usize,
+}
+
+/// The rows below a table's header.
+pub(crate) struct TableRows {
+    pub headings: Vec<String>,
+    pub rows: Rows,
+    /// The column whose value joins several rows into one order.
+    pub order_column: Option<usize>,
+}
+
+impl<'a> RejectedRows<'a> {
+    pub fn new(
+        problems: impl Iterator<Item = ImportRowProblem>,
+        out: &'a mut dyn Write,
+    ) -> RejectedRows<'a> {
+        let mut reasons: BTreeMap<String, BTreeMap<u64, String>> = BTreeMap::new();
+        for problem in problems {
+            let reason = match problem.column.as_str() {
+                "" => problem.reason,
+                column => format!("column {column}: {}", problem.reason),
+            };
+            reasons.entry(problem.entry).or_default().entry(problem.line).or_insert(reason);
+        }
+        RejectedRows { reasons, out, width: 0 }
+    }
+
+    pub(crate) fn write_header(&mut self, headings: &[String]) -> io::Result<()> {
+        self.width = headings.len();
+        // Without this mark, a spreadsheet does not read the file as UTF-8.
+        self.out.write_all("\u{feff}".as_bytes())?;
+        self.write_row(headings, REJECTION_HEADING)
+    }
+
+    /// Writes a row if it was rejected.
+    pub(crate) fn offer(&mut self, entry: &str, line: u64, cells: &[String]) -> io::Result<()> {
+        match self.reasons.get(entry).and_then(|lines| lines.get(&line)).cloned() {
+            Some(reason) => self.write_row(cells, &reason),
+            None => Ok(()),
+        }
+    }
+
+    fn write_row(&mut self, cells: &[String], reason: &str) -> io::Result<()> {
+        let mut row: Vec<Cow<'_, str>> = cells.iter().map(|cell| text_cell(cell)).collect();
+        row.resize(self.width.max(cells.len()), Cow::Borrowed(""));
+        row.push(text_cell(reason));
+        writeln!(self.out, "{}", row.join(","))
+    }
+
+    pub(crate) fn write_list(
+        mut self,
+        headings: &[String],
+        rows: impl Iterator<Item = Result<Row, String>>,
+    ) -> io::Result<()> {
+        self.write_header(headings)?;
+        for row in rows.map_while(Result::ok) {
+            self.offer("", row.line, &row.cells)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the rows of a file of signals. A rejected order gets all of its rows. A file that is
+    /// not a table has no cells to copy, so only its lines are listed, as they are without `settings`.
+    ///
+    /// # Errors
+    /// The output cannot be written.
+    pub fn write_signals(mut self, settings: Option<&ReadSettings>, name: &Path) -> io::Result<()> {
+        let settings = settings.map(ReadSettings::for_survey);
+        let open = || settings.as_ref()?.open(name).ok().and_then(Reader::into_table);
+        let lines = self.reasons.remove("").unwrap_or_default();
+        let Some(mut table) = open() else {
+            self.write_header(&["Line".to_owned()])?;
+            return lines
+                .iter()
+                .try_for_each(|(line, why)| self.write_row(&[line.to_string()], why));
+        };
+
+        let order_of = |table: &TableRows| {
+            let number = table.rows.record.get(table.order_column?)?.trim_ascii();
+            Some(number.to_vec()).filter(|number| !number.is_empty())
+        };
+        let mut orders = HashMap::new();
+        if table.order_column.is_some()
+            && let Some(mut again) = open()
+        {
+            while again.rows.advance() == Ok(true) {
+                if let Some(reason) = lines.get(&again.rows.line) {
+                    orders.extend(order_of(&again).map(|order| (order, reason)));
+                }
+            }
+        }
+
+        self.write_header(&table.headings)?;
+        while table.rows.advance() == Ok(true) {
+            let by_order = || orders.get(&order_of(&table)?).copied();
+            if let Some(reason) = lines.get(&table.rows.line).or_else(by_order) {
+                let cells = Vec::from_iter(table.rows.record.iter().map(cell_text));
+                self.write_row(&cells, reason)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn cell_text(cell: &[u8]) -> String {
+    let text = crate::cells::normalised_text(cell);
+    text.unwrap_or_else(|_| String::from_utf8_lossy(cell)).into_owned()
+}
+
+impl Reader {
+    fn into_table(self) -> Option<TableRows> {
+        match self.rows {
+            FormatReader::Csv(rows) => Some(rows.into_table()),
+            FormatReader::Export(rows) => Some(rows.into_table()),
+            FormatReader::CloudEvents(_) | FormatReader::Records(_) | FormatReader::Log(_) => None,
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! The files of an import job: their names, their detected formats, and their rejected rows.
+
+use crate::{DateOrder, Mapping, NamedFile, ReadSettings, RejectedRows};
+use sojourn_proto::v1::ImportRowProblem;
+use std::path::PathBuf;
+
+const MAPPING: &str = "type_const = 'sale'\ncustomer = ['id=who']\n";
+const TIMES: &str = "time = 'at'\ntime_zone = 'UTC'\n";
+
+/// A file that a server has stored under another name.
+struct Stored {
+    _copy: tempfile::NamedTempFile,
+    file: NamedFile,
+    settings: ReadSettings,
+}
+
+fn store(text: impl AsRef<[u8]>, more_mapping: &str) -> Stored {
+    let copy = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&copy, text).unwrap();
+    let file = NamedFile { name: PathBuf::from("exports/sales.csv"), path: copy.path().into() };
+
+    let (mapping, mut settings) =
+        ReadSettings::parse_toml(&format!("{MAPPING}{more_mapping}")).unwrap();
+    settings.mapping = Mapping::from_file(mapping).unwrap();
+    settings.read_stored(std::slice::from_ref(&file));
+    Stored { _copy: copy, file, settings }
+}
+
+impl Stored {
+    fn first_id(&self) -> String {
+        let row = self.settings.open(&self.file.name).unwrap().next_row().unwrap().unwrap();
+        row.signal.unwrap().wire.id
+    }
+
+    fn rejected(&self, line: u64) -> String {
+        let problem = ImportRowProblem { line, reason: "it is wrong".into(), ..Default::default() };
+        let mut out = Vec::new();
+        let rows = RejectedRows::new([problem].into_iter(), &mut out);
+        rows.write_signals(Some(&self.settings), &self.file.name).unwrap();
+        String::from_utf8(out).unwrap()
+    }
+}
+
+#[test]
+fn a_stored_file_gives_its_rows_the_ids_of_the_original() {
+    let text = "who,note\nada,hello\n";
+    let stored = store(text, "");
+    let local = ReadSettings::from(stored.settings.mapping.clone());
+    let row = local.open_bytes("sales.csv", text.into()).unwrap().next_row().unwrap().unwrap();
+    assert_eq!(stored.first_id(), row.signal.unwrap().wire.id);
+}
+
+#[test]
+fn the_date_order_is_detected_only_if_the_rows_agree_on_it() {
+    for (dates, expected) in [
+        (["05/03/2026", "25/03/2026"], Some(DateOrder::Day)),
+        (["05/03/2026", "03/25/2026"], Some(DateOrder::Month)),
+        (["05/03/2026", "06/03/2026"], None),
+        (["25/03/2026", "03/25/2026"], None),
+        (["2026-03-05", "2026-03-25"], None),
+    ] {
+        let mut stored = store(format!("who,at\nada,{}\nbo,{}\n", dates[0], dates[1]), TIMES);
+        assert_eq!(stored.settings.detect_formats(&[stored.file.name]), expected, "{dates:?}");
+    }
+}
+
+#[test]
+fn a_rejected_row_keeps_its_id_despite_the_column_with_its_reason() {
+    let original = store("who;at;note\nada;2026-03-05;a, b\n", TIMES);
+    let rejected = original.rejected(2);
+    assert!(rejected.ends_with("\nada,2026-03-05,\"a, b\",it is wrong\n"), "{rejected}");
+    assert_eq!(store(rejected, TIMES).first_id(), original.first_id());
+}
+
+#[test]
+fn a_rejected_order_is_written_with_all_of_its_rows() {
+    let text = "who,order,item\nada,1,mug\nbo,2,cap\nada,1,pen\n";
+    let rejected = store(text, "gather = 'order'").rejected(2);
+    let rows = Vec::from_iter(rejected.lines().skip(1));
+    assert_eq!(rows, ["ada,1,mug,it is wrong", "ada,1,pen,it is wrong"]);
+}
+
+#[test]
+fn an_encoding_sample_has_the_invalid_lines_and_one_valid_line_with_accents() {
+    let stored = store(b"name\nZo\xc3\xab\nBo\nRen\xe9e\nJos\xc3\xa9\n", "");
+    let sample = stored.file.encoding_sample(None);
+    let lines = Vec::from_iter(sample.iter().map(|line| (line.line, &line.text[..])));
+    assert_eq!(lines, [(2, &b"Zo\xc3\xab"[..]), (4, b"Ren\xe9e")]);
+}
