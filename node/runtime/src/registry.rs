@@ -186,7 +186,7 @@ pub struct Caches {
 }
 
 type ClearCache = Box<dyn Fn(&str) + Send + Sync>;
-type PurgeFiles = Box<dyn Fn(&[Erasure]) -> Purging + Send + Sync>;
+type PurgeFiles = Box<dyn Fn(&Erasure) -> Purging + Send + Sync>;
 type Purging = BoxFuture<'static, Result<(), String>>;
 
 impl Caches {
@@ -204,7 +204,7 @@ impl Caches {
 
     /// Adds files outside the replicas. `purge` deletes those that may hold the erased customers,
     /// or says why it cannot yet.
-    pub fn add_files(&self, purge: impl Fn(&[Erasure]) -> Purging + Send + Sync + 'static) {
+    pub fn add_files(&self, purge: impl Fn(&Erasure) -> Purging + Send + Sync + 'static) {
         self.in_files.write().push(Box::new(purge));
     }
 
@@ -212,8 +212,8 @@ impl Caches {
     ///
     /// # Errors
     /// Why some of them remain.
-    pub async fn purge_files(&self, erasures: &[Erasure]) -> Result<(), String> {
-        let purges = Vec::from_iter(self.in_files.read().iter().map(|purge| purge(erasures)));
+    pub async fn purge_files(&self, erasure: &Erasure) -> Result<(), String> {
+        let purges = Vec::from_iter(self.in_files.read().iter().map(|purge| purge(erasure)));
         futures::future::join_all(purges).await.into_iter().collect()
     }
 }

@@ -127,12 +127,10 @@ impl Api {
         self.until_state(&id, ImportJobState::Completed).await
     }
 
-    /// Starts an import, and waits until the quota holds it up.
+    /// Starts an import, and waits until the quota or an earlier import holds it up.
     async fn start_until_held(&self, id: &str) -> Result<()> {
         self.start(id).await?;
-        let held = self.until(id, |job| !job.note.is_empty()).await?;
-        ensure!(held.note.contains("quota"), "{held:?}");
-        Ok(())
+        self.until(id, |job| !job.note.is_empty()).await.map(drop)
     }
 
     async fn until_state(&self, id: &str, state: ImportJobState) -> Result<ImportJob> {

@@ -120,6 +120,12 @@ pub(super) async fn purge_files(service: PrivacyService) {
         let Some((erasures, change)) = due_erasures(api) else {
             continue;
         };
+        let erasures = purge_features_files(api, erasures).await;
+        if erasures.is_empty() {
+            drop(turn);
+            tokio::time::sleep(FIRST_RETRY_DELAY).await;
+            continue;
+        }
 
         tracing::info!("started purging this node's files");
         let purged = purge(api, &erasures).await;
@@ -146,6 +152,19 @@ pub(super) async fn purge_files(service: PrivacyService) {
             }
         }
     }
+}
+
+/// Has other features delete their files, and returns the erasures for which they could. One that
+/// must wait, such as for a running import, holds up no other.
+async fn purge_features_files(api: &PrivacyService, erasures: Vec<Erasure>) -> Vec<Erasure> {
+    let mut ready = Vec::new();
+    for erasure in erasures {
+        match api.privacy.caches.purge_files(&erasure).await {
+            Ok(()) => ready.push(erasure),
+            Err(why) => *api.privacy.problem.lock() = why,
+        }
+    }
+    ready
 }
 
 async fn report_purged(
@@ -194,7 +213,6 @@ async fn purge(api: &PrivacyService, erasures: &[Erasure]) -> Result<(), String>
         .await
         .unwrap_or_else(|error| Err(error.into()));
     deleted.map_err(|error| format!("cannot delete {}: {error}", removed::SET_ASIDE_DIR))?;
-    api.privacy.caches.purge_files(erasures).await?;
 
     let until = Instant::now() + CATCH_UP_TIMEOUT;
     let replicas = api.shards.all();

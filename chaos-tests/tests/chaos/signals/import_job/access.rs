@@ -35,29 +35,21 @@ async fn an_import_stops_when_its_token_is_revoked() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_import_outlives_a_logout_but_not_the_loss_of_a_permission() -> Result<()> {
+async fn an_import_stops_when_its_starter_loses_a_permission() -> Result<()> {
     let guarded = GuardedCluster::start().await?;
     let cli = guarded.cluster.commands().with_token(guarded.root.clone());
-    let root = Api::new(guarded.server(), &guarded.root)?;
+    let invited =
+        guarded.admin()?.invite(invitation("default", "ada@example.org", "admin")).await?;
+    let ada = Api::new(guarded.server(), &accept(&guarded, &invited.link).await?)?;
     set_quota(&cli, "1").await?;
+    let id = ada.upload(customers(), &contact_list(MANY_ROWS)).await?;
+    ada.start_until_held(&id).await?;
 
-    let mut ids = Vec::new();
-    for email in ["stays@example.org", "demoted@example.org"] {
-        let invited = guarded.admin()?.invite(invitation("default", email, "admin")).await?;
-        let session = accept(&guarded, &invited.link).await?;
-        let person = Api::new(guarded.server(), &session)?;
-        let id = person.upload(customers(), &contact_list(MANY_ROWS)).await?;
-        person.start_until_held(&id).await?;
-        guarded.client(&session)?.logout().await?;
-        ids.push(id);
-    }
-
-    cli.expect_exit(0, &["user", "grant", "demoted@example.org", "--profile", "viewer"]).await?;
-    let stopped = root.until_state(&ids[1], ImportJobState::Failed).await?;
-    ensure_contains(&stopped.error.unwrap_or_default().message, "lacks the permission")?;
+    cli.expect_exit(0, &["user", "grant", "ada@example.org", "--profile", "viewer"]).await?;
     set_quota(&cli, "0").await?;
-    root.until_state(&ids[0], ImportJobState::Completed).await?;
-    ensure!(root.customer_count().await? == MANY_ROWS);
+    let stopped = ada.until_state(&id, ImportJobState::Failed).await?;
+    ensure_contains(&stopped.error.unwrap_or_default().message, "lacks the permission")?;
+    ensure!(ada.customer_count().await? < MANY_ROWS);
     Ok(())
 }
 

@@ -7,7 +7,9 @@ use crate::privacy::erasure::{erase, is_complete, until_receipt};
 use crate::support::disk_search::search;
 use crate::support::{ensure_contains, ensure_healthy, send};
 use anyhow::{Result, ensure};
+use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::wait::until;
 use sojourn_client::Signal;
 use sojourn_proto::rpc::imports;
 use sojourn_proto::v1::{self, ImportJobState};
@@ -157,6 +159,16 @@ async fn an_erased_person_neither_returns_from_an_upload_nor_stays_in_one() -> R
     ensure_contains(&api.get(&waiting).await?.note, "a customer was erased")?;
     ensure_contains(&refusal(api.start(&waiting).await), "upload them again")?;
     ensure_contains(&refusal(api.rejected_file(&ended.id).await), "have been deleted")?;
+
+    // An erasure in another workspace does not wait for this import.
+    let elsewhere = "customer erase id=1 --allow-unknown --now --reason asked --workspace other";
+    let other = cli.json(&Vec::from_iter(elsewhere.split(' '))).await?;
+    let receipt =
+        ["customer", "erasure", other["id"].as_str().unwrap_or_default(), "--workspace", "other"];
+    until("the other erasure is complete", HEALTHY_TIMEOUT, async || {
+        Ok(is_complete(&cli.json(&receipt).await?).then_some(()))
+    })
+    .await?;
 
     set_quota(&cli, "0").await?;
     let job = api.until_state(&running, ImportJobState::Completed).await?;

@@ -99,6 +99,28 @@ async fn another_node_takes_the_same_file_while_the_first_is_down() -> Result<()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
+async fn imports_on_different_nodes_run_in_the_order_in_which_they_were_started() -> Result<()> {
+    let cluster = Cluster::start(2, Setup::default()).await?;
+    let (first, second) = (Api::new(cluster.node(0), "")?, Api::new(cluster.node(1), "")?);
+    set_quota(&cluster.commands(), "1").await?;
+    let older = first.upload(customers(), &contact_list(MANY_ROWS)).await?;
+    let last_person = format!("person{}@example.org", MANY_ROWS - 1);
+    let newer = second.upload(customers(), &format!("email,plan\n{last_person},gold\n")).await?;
+    first.start_until_held(&older).await?;
+    second.start_until_held(&newer).await?;
+    ensure_contains(&second.get(&newer).await?.note, "an earlier import")?;
+
+    set_quota(&cluster.commands(), "0").await?;
+    second.until_state(&newer, ImportJobState::Completed).await?;
+    let show = ["customer", "show", &format!("email={last_person}")];
+    let customer = cluster.commands().json(&show).await?;
+    ensure!(customer["attributes"]["plan"]["value"] == "gold", "{customer}");
+    ensure!(second.customer_count().await? == MANY_ROWS);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_import_does_not_resume_after_a_day_because_its_file_may_be_outdated() -> Result<()> {
     let mut server = Server::start(Setup::default().with_faults()).await?;
     set_quota(&server.commands(), "1").await?;
