@@ -3,9 +3,19 @@ import type { ComponentType } from "react";
 import { type HistoryCondition, operatorLabels } from "../../document/condition";
 import { blankHistoryCondition } from "../../document/condition-edit";
 import { dataPathOf } from "../../document/field-paths";
-import { type ComparisonOperator, type MeasureCondition, comparisonOperators, printMeasure } from "../../document/measure";
+import {
+  type ComparisonOperator,
+  type MeasureCondition,
+  comparisonOperators,
+  printMeasure,
+} from "../../document/measure";
 import { validateSignalType } from "../../document/signal-type";
-import { filterFieldsOf, repeatedDataPaths, withMeantAliases, withoutMeantAliases } from "../../document/wording/fields";
+import {
+  filterFieldsOf,
+  repeatedDataPaths,
+  withMeantAliases,
+  withoutMeantAliases,
+} from "../../document/wording/fields";
 import { capitalise, recordOf } from "../../document/wording/vocabulary";
 import { Combobox } from "../combobox";
 import { CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
@@ -169,7 +179,11 @@ export function MeasureFields({ item, known, change, FilterRows }: ActivityProps
         validate={checkNumber}
         commit={(value, join) => update({ value }, join)}
       />
-      <WhenInput isRequired={!known.isUpgraded} text={item.within} commit={(within, join) => update({ within }, join)} />
+      <WhenInput
+        isRequired={!known.isUpgraded}
+        text={item.within}
+        commit={(within, join) => update({ within }, join)}
+      />
       <FilterRows {...toFilterRows(item.signal, filter)} />
     </>
   );

@@ -3,6 +3,7 @@ import { type Operator, operatorLabels } from "../../document/condition";
 import { type FieldType, isCommonOperator } from "../../document/field-types";
 import { MORE_OPTION, useExpandableOptions } from "../short-list";
 import { controlClass } from "./controls";
+import style from "./rows.module.css";
 
 interface OperatorSelectProps {
   operator: Operator;
@@ -27,7 +28,7 @@ export function OperatorSelect({ operator, offered, type, choose }: OperatorSele
   return (
     <select
       aria-label="Operator"
-      className={controlClass}
+      className={`${controlClass} ${style.operator}`}
       value={operator}
       onChange={({ target }) =>
         target.value === MORE_OPTION.value ? expand(target) : choose(target.value as Operator)

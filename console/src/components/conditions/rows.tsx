@@ -133,7 +133,7 @@ function GroupFields({ isNested, noun = "condition", filter, ...editing }: Group
     const offers: ConditionOffer[] = [
       ...ofSignal,
       ...listOffers(subject, known).filter(({ value }) => !ofSignal.some((offer) => offer.value === value)),
-      ...(isNested || items.length === 0 ? [] : groupOffers(group.match)),
+      ...(isNested || items.every(isUntouchedRow) ? [] : groupOffers(group.match)),
     ];
     const add = (value: string) => {
       const offer = offers.find((one) => one.value === value);

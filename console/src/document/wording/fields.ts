@@ -64,11 +64,9 @@ const computedFields = (events: readonly BusinessEvent[]) =>
 /** The name under which a filter's rows know a field of its event. */
 export const meantFieldAlias = (name: string, source: string) => (isField(source) ? source : MEANT_PREFIX + name);
 
-/** The paths in the signal's data that only repeat one of the event's fields. Lists have more than the event takes. */
+/** The paths in the signal's data that, to a condition, only repeat one of the event's fields. */
 export const repeatedDataPaths = ({ fields }: BusinessEvent): string[] =>
-  Object.entries(fields).flatMap(([name, source]) =>
-    name === "items" || name === "products" ? [] : pathsBelow("signal.data", source),
-  );
+  Object.values(fields).flatMap((source) => pathsBelow("signal.data", source));
 
 /** The fields of an event that the rows of a filter can test. */
 export const filterFieldsOf = (event: BusinessEvent, meanings: Meanings) =>

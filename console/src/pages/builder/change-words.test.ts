@@ -29,3 +29,13 @@ test("the server describes a change that a sentence would hide", () => {
   const custom = (limit: number) => `{ on: shopify.orders.create, when: size(vars.a) > ${limit} }`;
   expect(describe(ChangeKind.CHANGED, custom(1), custom(2))).toBe(fromServer);
 });
+
+test("a change that the server describes in code reads as the rule does now", () => {
+  const total = sampleVocabulary.events.find(({ meaning }) => meaning === "order.placed")?.fields["total"];
+  const large = `{ on: shopify.orders.create, where: "(${total}) > 100" }`;
+  const words = changeWording(journey(ordered), journey(`${large}, ${ordered}`), sampleVocabulary);
+  const text = `exit rule 1: where \`(${total}) > 100\``;
+  expect(words.change({ kind: ChangeKind.CHANGED, place: "exit/0", text })).toBe(
+    "Changed exit rule: Places an order in Shopify, if the order’s total is over 100",
+  );
+});

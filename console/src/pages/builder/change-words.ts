@@ -8,7 +8,7 @@ import { parsePlace } from "../../document/place";
 import { withSignalTitles } from "../../document/signal-titles";
 import { capitalise, emptyVocabulary } from "../../document/wording/vocabulary";
 import { withStageNames } from "../../document/steps/names";
-import { describeChange } from "./rule-changes";
+import { describeChange, outlineChange } from "./rule-changes";
 
 export function changeWording(before: string, after: string, vocabulary = emptyVocabulary) {
   const [old, now] = [parseJourney(before), parseJourney(after)].map((reading) =>
@@ -37,8 +37,10 @@ export function changeWording(before: string, after: string, vocabulary = emptyV
     const { stage: name, part } = parsePlace(place);
     const stage = (kind === ChangeKind.REMOVED ? old : now)?.journey.stages.find((one) => one.name === name);
     const action = stage?.actions.find(({ path }) => actionKey(path.slice(2)) === actionKey(place));
-    if (!action || (part !== "enter" && part !== "leave"))
-      return capitalise(withSignalTitles(humaniseSentence(text, title, conditions), vocabulary.titles));
+    if (!action || (part !== "enter" && part !== "leave")) {
+      const words = capitalise(withSignalTitles(humaniseSentence(text, title, conditions), vocabulary.titles));
+      return /\bsignal\.data\b/.test(words) ? outlineChange({ kind, place }, wordings) : words;
+    }
     const verb = kind === ChangeKind.ADDED ? "New" : kind === ChangeKind.REMOVED ? "Removed" : "Changed";
     return `${verb} on ${part === "enter" ? "entry" : "exit"}: ${action.label}`;
   };

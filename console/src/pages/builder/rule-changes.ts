@@ -79,7 +79,8 @@ function describeFieldChange({ kind, place }: Change, { old, now }: VersionWordi
   const wording = kind === ChangeKind.REMOVED ? old : now;
   if (!readKeptFields(wording.root ?? null).some((field) => field.name === name)) return undefined;
 
-  const { subject } = describeField(`vars.${name}`, wording);
+  const field = describeField(`vars.${name}`, wording);
+  const subject = field.kind === "names" ? `${field.subject}’s products` : field.subject;
   if (kind === ChangeKind.CHANGED) return `Changed how it reads ${subject}`;
   return `${kind === ChangeKind.ADDED ? "Now uses" : "No longer uses"} ${subject}`;
 }
@@ -89,4 +90,17 @@ export function describeChange(change: Change, wordings: VersionWordings): strin
   if (change.place === "goal") return describeGoalChange(change, wordings);
   if (change.place.startsWith("variables/")) return describeFieldChange(change, wordings);
   return describeRuleChange(change, wordings);
+}
+
+/** Says only what has changed, and how a rule now reads. For a change that the server can describe only in code. */
+export function outlineChange({ kind, place }: Change, { old, now }: VersionWordings): string {
+  const { stage, part, index = 0, action } = parsePlace(place);
+  const verb = kind === ChangeKind.ADDED ? "New" : kind === ChangeKind.REMOVED ? "Removed" : "Changed";
+  const [key, noun] = ruleLists[part] ?? [];
+  if (action !== undefined) return `${verb} action`;
+  if (key === undefined) return `${verb} ${part === "variables" ? "variable" : humaniseId(part).toLowerCase()}`;
+
+  const wording = kind === ChangeKind.REMOVED ? old : now;
+  const path = itemPaths(wording.root, listPath(wording, stage, key))[index];
+  return `${verb} ${noun}: ${triggerSentence(path && valueAt(wording.root, path), wording, stage)}`;
 }

@@ -24,7 +24,7 @@ import { selectionFilteredAt } from "../selection";
 import { listTestableTemplates, withActivityRows, withoutActivityRows } from "../signal-data/email-activity";
 import { eventsOfRules } from "../signal-data/meant-fields";
 import { triggerEvents } from "../signal-data/meant-offers";
-import { filterFieldGroups } from "../signal-data/offers";
+import { type SignalFieldOption, filterFieldGroups } from "../signal-data/offers";
 import { joinPath } from "../signal-data/received";
 import { transitionsBefore } from "../signal-data/sources";
 import { useForm } from "./context";
@@ -78,6 +78,9 @@ function ownSignalGroup(meant: FieldGroup | undefined, fields: readonly string[]
   return { name: meant?.name ?? "This signal", meant: meant?.fields ?? [], others };
 }
 
+/** A row can only ask whether a list of items is empty. *Products* asks what is in it. */
+const hideItems = (field: SignalFieldOption) => (field.type === "objects" ? { ...field, isRare: true } : field);
+
 function useConditionVocabulary(path: Path): ConditionVocabulary {
   const { journey, known, value, signalData } = useForm();
   const { workspace } = useRoute();
@@ -114,7 +117,7 @@ function useConditionVocabulary(path: Path): ConditionVocabulary {
   });
   const signalFields = [
     { name: own.name, fields: [...own.meant, ...own.others.map(withExample)] },
-    ...kept.map((group) => ({ name: group.isTrigger ? triggerName : group.name, fields: group.fields })),
+    ...kept.map((group) => ({ name: group.isTrigger ? triggerName : group.name, fields: group.fields.map(hideItems) })),
   ];
 
   const rules = [path.slice(0, -1), ...(transitionsBefore(journey, path) ?? []).map((way) => way.path)];
