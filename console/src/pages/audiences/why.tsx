@@ -21,8 +21,6 @@ import { toSentence } from "../../format/states";
 import { formatTimePhrase, toMicros, formatDateTime } from "../../format/times";
 import style from "./audiences.module.css";
 
-/** The name of the input, for buttons that fill it in. */
-
 const conditionStateStyles: Partial<Record<Condition_State, readonly [string, Tone, IconName]>> = {
   [Condition_State.HOLDS]: ["met", "good", "check"],
   [Condition_State.DOES_NOT_HOLD]: ["not met", "warn", "cross"],
