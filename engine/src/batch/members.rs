@@ -47,6 +47,10 @@ pub(crate) fn computed_audience_revision(
     workspace: &str,
     recipients: Recipients<'_>,
 ) -> Result<u64, String> {
+    if recipients.awaits_orders(context, workspace) {
+        return Err("the customers' orders are still being counted".to_owned());
+    }
+
     let view = context.view();
     let mut newest = 0;
     for name in recipients.audiences() {

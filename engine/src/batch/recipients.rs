@@ -12,6 +12,7 @@ use crate::shard::replica::customer::CustomerState;
 use sojourn_journey::customers::audience::AudienceKey;
 use sojourn_journey::customers::broadcast::{Exclusion, broadcast_of_journey, journey_name};
 use sojourn_journey::customers::contact::EMAIL_CHANNEL;
+use sojourn_journey::customers::contact::reaction::Reaction;
 use sojourn_journey::customers::customer::Customer;
 use sojourn_journey::data::time::Time;
 use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
@@ -147,6 +148,16 @@ impl<'a> Recipients<'a> {
         (customer.purchases().last_at? >= since).then_some(Exclusion::Ordered)
     }
 
+    /// Whether buyers are left out, and the shard has yet to count who they are.
+    pub fn awaits_orders(self, shard: &ShardContext, workspace: &str) -> bool {
+        let is_counted = || {
+            let view = shard.view();
+            let definitions = &view.workspace_or_empty(workspace).results;
+            crate::results::progress(shard, workspace, definitions).is_revenue_counted
+        };
+        (self.exclude_buyers_days > 0 || self.exclude_buyers_since.is_some()) && !is_counted()
+    }
+
     /// Whether this is a resend, for which each customer's history must be read.
     pub(super) fn is_resend(self) -> bool {
         !self.resend_of.is_empty()
@@ -243,10 +254,11 @@ impl<'a> Recipients<'a> {
         let has_read = messages.iter().any(was_read);
         // Without tracking, or once the reader has declined it, a reaction goes unnoticed.
         let has_declined = customer.tracking_choice() == Some(false);
+        let wanted = if self.resend_to_non_clickers { Reaction::Click } else { Reaction::Open };
         let was_delivered = messages
             .iter()
-            .filter(|one| !one.untracked && !has_declined)
-            .filter(|one| !self.resend_to_non_clickers || !linkless.contains(&one.id))
+            .filter(|one| wanted.is_reported(one.untracked, linkless.contains(&one.id)))
+            .filter(|_| !has_declined)
             .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
         RecipientVerdict { is_listed: was_delivered && !has_read, bars_address: has_read }
     }

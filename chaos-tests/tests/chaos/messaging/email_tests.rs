@@ -130,12 +130,26 @@ async fn a_tested_email_is_compared_over_one_period_and_everyone_gets_one_versio
     for who in &waiting {
         shop.send_with_address("shop.joined", who).await?;
     }
+    // These customers' emails wait while the test ends.
+    let held = Vec::from_iter((0..6).map(|number| format!("h{number}")));
+    shop.run(&["sending", "pause", "--reason", "test"]).await?;
+    for who in &held {
+        shop.send_with_address("shop.joined", who).await?;
+        shop.send_with_address("shop.confirmed", who).await?;
+    }
     shop.run(&["journey", "email-test", "keep", "welcome", "b"]).await?;
     until("everyone is migrated", WAIT_TIMEOUT, async || {
         let journey = client.journey("welcome", None).await?.journey.context("a journey")?;
         Ok(journey.versions.iter().all(|own| own.version == 3 || own.active == 0).then_some(()))
     })
     .await?;
+
+    shop.run(&["sending", "resume"]).await?;
+    for who in &held {
+        shop.wait_until_settled(who, "welcome").await?;
+        ensure!(shop.subjects(&format!("{who}@example.org")).len() == 1, "{who}");
+        click(&shop, who).await?;
+    }
 
     for who in waiting.iter().map(String::as_str).chain(["slow"]) {
         ensure!(confirm(&shop, who).await? == ["A gift"], "{who}");
@@ -147,7 +161,7 @@ async fn a_tested_email_is_compared_over_one_period_and_everyone_gets_one_versio
     click(&shop, &original[1]).await?;
 
     // Early, slow, late and Uta, the readers in the test, and those who were waiting.
-    ensure!(shop.relay.count() == 4 + 12 + waiting.len());
+    ensure!(shop.relay.count() == 4 + 12 + held.len() + waiting.len());
     Ok(())
 }
 

@@ -124,7 +124,7 @@ async fn start(
 async fn keep(args: KeepArgs, global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
     let request = v1::KeepEmailVersionRequest {
         journey: args.name.clone(),
-        test: args.test.unwrap_or_default(),
+        test: args.test.clone().unwrap_or_default(),
         group: args.group.clone(),
         actor: args.by.name().to_owned(),
         ..Default::default()

@@ -42,6 +42,9 @@ export const hasPurchaseValues = () => currentFeatureLevel >= 13;
 /** Whether a workspace can add UTM tags to all of its marketing emails. */
 export const hasUtmSites = () => currentFeatureLevel >= 13;
 
+/** Whether an email can be tested, and a broadcast can choose its readers by their clicks and orders. */
+export const hasEmailFollowUps = () => currentFeatureLevel >= 13;
+
 export const sessionKey = ["session"];
 export const refreshSession = () => queryClient.invalidateQueries({ queryKey: sessionKey });
 

@@ -2,7 +2,7 @@
 import { useId, useState } from "react";
 import { Link, navigate, useCan } from "../../routing";
 import { call, callWrite, refreshAll, useApiQuery, useRead } from "../../api";
-import { hasPurchaseValues } from "../../api/access/session";
+import { hasEmailFollowUps } from "../../api/access/session";
 import { useResults } from "../../api/analytics/results";
 import { Audiences, type Broadcast, BroadcastState, COUNT_TIMEOUT_MS } from "../../api/audiences/audiences";
 import {
@@ -325,7 +325,7 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const mayCompose = useCan("executions.act");
   const hasNonOpeners = !broadcast?.untracked && counts && trackedCount(counts) > counts.opened;
   const hasNonClickers =
-    hasPurchaseValues() && !broadcast?.untracked && counts && trackedCount(counts) > counts.clicked;
+    hasEmailFollowUps() && !broadcast?.untracked && counts && trackedCount(counts) > counts.clicked;
 
   const title = broadcastTitleOf({ name, content });
 

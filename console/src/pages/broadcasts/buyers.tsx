@@ -1,5 +1,5 @@
 // The choices that narrow a broadcast by what its readers did: whom a resend is for, and which buyers are left out.
-import { hasPurchaseValues } from "../../api/access/session";
+import { hasEmailFollowUps } from "../../api/access/session";
 import { useResults } from "../../api/analytics/results";
 import { SelectField } from "../../components";
 import { pluralise } from "../../format/numbers";
@@ -32,7 +32,7 @@ interface BuyersFieldProps {
 
 export function BuyersField({ workspace, content, choose }: BuyersFieldProps) {
   const { resendOf, excludeBuyersSinceOriginal, excludeBuyersDays } = content;
-  const countsPurchases = useResults({ workspace }, hasPurchaseValues()).data?.countsPurchases;
+  const countsPurchases = useResults({ workspace }, hasEmailFollowUps()).data?.countsPurchases;
   const chosen = describeExcludedBuyers(content);
   if (!countsPurchases && chosen === "") return null;
 

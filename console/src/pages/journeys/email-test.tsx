@@ -105,15 +105,12 @@ function KeepDialog({ workspace, journey, test, versions, version, winner, kept,
 interface EmailTestPeriodProps extends Pick<KeepDialogProps, "workspace" | "journey" | "test" | "kept"> {
   period: ExperimentPeriod;
   results: EmailTestResults;
-  /** Revenue takes longer to count than the rest, and can change the verdict. */
-  isComplete: boolean;
 }
 
-export default function EmailTestPeriod({ period, results, isComplete, ...journey }: EmailTestPeriodProps) {
+export default function EmailTestPeriod({ period, results, ...journey }: EmailTestPeriodProps) {
   const canKeep = useCanMigrate() && period.current;
   const [keeping, setKeeping] = useState<EmailVersionResults>();
-  const { versions, verdict, revenueError, ordersInOtherCurrencies } = results;
-  const winner = isComplete ? results.winner : "";
+  const { versions, winner, verdict, revenueError, ordersInOtherCurrencies } = results;
   const keepColumn: Column<EmailVersionResults> = {
     key: "keep",
     title: "End the test",
@@ -135,11 +132,7 @@ export default function EmailTestPeriod({ period, results, isComplete, ...journe
         rows={versions}
         keyOf={({ group }) => group}
       />
-      {winner === "" ? (
-        <p>{isComplete ? verdict : "Comparing the versions…"}</p>
-      ) : (
-        <Notice tone="good">{verdict}</Notice>
-      )}
+      {winner === "" ? <p>{verdict}</p> : <Notice tone="good">{verdict}</Notice>}
       {revenueError !== "" && <Notice tone="warn">Couldn’t count the revenue: {revenueError}</Notice>}
       <MutedText>
         Only the emails sent in this test count.

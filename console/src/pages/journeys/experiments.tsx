@@ -165,7 +165,7 @@ export function useExperiments(workspace: string, journey: string) {
     when: needsHistory,
   });
   const response = needsHistory && full.data && !full.error ? full.data : read.data;
-  return { read, full, experiments: response?.experiments, isComplete: response === full.data };
+  return { read, full, experiments: response?.experiments };
 }
 
 /** An email's test is named after its template or stage, as in `welcome_hello_test2`. */
@@ -173,7 +173,7 @@ const emailTestTitle = (name: string) =>
   `A/B test: ${humaniseId(name.replace(/_test(\d*)$/, "_$1").replace(/_$/, ""))}`;
 
 export default function ExperimentPanels({ workspace, journey }: { workspace: string; journey: string }) {
-  const { read, full, experiments, isComplete } = useExperiments(workspace, journey);
+  const { read, full, experiments } = useExperiments(workspace, journey);
   const [kept, setKept] = useState<{ test: string; warnings: string[] }>();
   if (!experiments) return read.error && <ErrorBox error={read.error} again={read.again} />;
   return experiments.map(({ split, periods }) => (
@@ -199,7 +199,6 @@ export default function ExperimentPanels({ workspace, journey }: { workspace: st
                 test={split}
                 period={period}
                 results={period.emailTest}
-                isComplete={isComplete}
                 kept={(warnings) => setKept({ test: split, warnings })}
               />
             </Suspense>

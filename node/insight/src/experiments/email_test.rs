@@ -3,6 +3,7 @@
 
 use super::email_revenue;
 use crate::paths::PathsService;
+use crate::results::counts_purchases;
 use sojourn_engine::catalog::JourneyView;
 use sojourn_journey::language::compiled::CompiledJourney;
 use sojourn_journey::language::email_test::GROUPS;
@@ -77,7 +78,7 @@ impl TestedEmails<'_> {
         }
 
         let view = self.api.catalog.newest_view();
-        let has_purchases = !view.workspace_or_empty(self.space).purchase_rules.is_empty();
+        let has_purchases = counts_purchases(view.workspace_or_empty(self.space));
         let sums = match call.filter(|_| has_purchases && !emails.is_empty()) {
             Some((paths, call)) => Some(self.sum_revenue(paths, call, emails.clone()).await),
             None => None,
@@ -90,6 +91,8 @@ impl TestedEmails<'_> {
             let mut results = self.compare(self.versions(test, last), &emails[range], revenue);
             if let Some(Err(status)) = &sums {
                 status.message().clone_into(&mut results.revenue_error);
+            }
+            if has_purchases && !results.has_revenue {
                 // Revenue could rule the winner out.
                 results.winner.clear();
                 results.verdict = "There is no verdict until the revenue is known.".to_owned();

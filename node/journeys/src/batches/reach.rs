@@ -258,6 +258,8 @@ pub(super) async fn count_in_shard(
 ) -> Result<BatchAnswer, String> {
     let total =
         members::count(&shard.context, &wanted.workspace, &wanted.audience, wanted.revision);
+    let total =
+        total.filter(|_| !recipients(wanted).awaits_orders(&shard.context, &wanted.workspace));
     if total.is_none() || (wanted.enrol.is_none() && wanted.broadcast.is_none()) {
         return Ok(BatchAnswer {
             total: total.unwrap_or(0),

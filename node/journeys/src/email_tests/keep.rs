@@ -5,9 +5,11 @@
 
 use crate::batches::validate::require_permission;
 use crate::batches::{BatchesService, change};
+use crate::journeys::emails::earlier_emails;
+use crate::journeys::messages::written_key;
 use crate::journeys::{JourneysService, drafts, figures, find_published};
 use sojourn_engine::access::Permission;
-use sojourn_engine::catalog::{JourneyView, TextKind};
+use sojourn_engine::catalog::{JourneyView, TextKind, VersionView};
 use sojourn_engine::clock;
 use sojourn_journey::language::compile::Defaults;
 use sojourn_journey::language::compiled::CompiledJourney;
@@ -120,12 +122,26 @@ impl Ending<'_> {
     }
 
     /// Whether a version differs from the live one in nothing but the tested email.
-    fn differs_only_in_test(&self, text: &str) -> bool {
+    fn differs_only_in_test(&self, old: &VersionView) -> bool {
+        let text = &old.text;
         let live = self.journey.live().map_or("", |live| &live.text);
         let with_only = |text: &str, group| {
             remove_other_versions(text, self.test, group).unwrap_or_else(|_| text.to_owned())
         };
         [GROUPS[0], self.group].iter().any(|group| with_only(text, group) == with_only(live, group))
+            && !self.has_other_emails(old)
+    }
+
+    /// Whether a version sends an earlier text of a template that is not in the test.
+    fn has_other_emails(&self, old: &VersionView) -> bool {
+        let compiled = [old].into_iter().chain(self.journey.live().map(|live| &**live));
+        let compiled = Vec::from_iter(compiled.filter_map(|own| own.compiled.as_deref().ok()));
+        let tested = compiled.iter().flat_map(|own| own.email_versions(self.test));
+        let tested = Vec::from_iter(tested.filter_map(|email| written_key(email, "template")));
+
+        let library = self.api.actions.templates(self.space);
+        let earlier = compiled.first().map(|own| earlier_emails(&library, own, old.version));
+        earlier.into_iter().flatten().any(|email| !tested.contains(&email.template))
     }
 
     /// Migrates the customers to whom that brings no other change.
@@ -145,7 +161,7 @@ impl Ending<'_> {
             }
 
             let has_same_rules = state.journey_defaults(Some(old.at)) == Defaults::Current;
-            let why = if has_same_rules && self.differs_only_in_test(&old.text) {
+            let why = if has_same_rules && self.differs_only_in_test(old) {
                 match self.start_migration(number, kept).await {
                     Ok(batch) => {
                         response.migrations.extend(batch);

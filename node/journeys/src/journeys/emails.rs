@@ -77,7 +77,7 @@ pub(super) fn invalid_edits(journey: &CompiledJourney, library: &Library) -> Vec
 }
 
 /// The texts that a version sends instead of its templates' current ones.
-pub(super) fn earlier_emails(
+pub(crate) fn earlier_emails(
     library: &Library,
     journey: &CompiledJourney,
     version: u32,

@@ -1,7 +1,7 @@
 // Adds another version of an email to the draft, and says what a version's test does.
 import { use } from "react";
 import { callWrite } from "../../../../api";
-import { hasVersionedEdits } from "../../../../api/access/session";
+import { hasEmailFollowUps } from "../../../../api/access/session";
 import { Experiments } from "../../../../api/analytics/experiments";
 import { Button, ErrorBox, Icon, useWrite } from "../../../../components";
 import { type Path, textOf, valueAt } from "../../../../document";
@@ -58,7 +58,7 @@ export default function EmailTestControls({ action }: { action: Path }) {
     );
   });
 
-  if (!hasVersionedEdits()) return null;
+  if (!hasEmailFollowUps()) return null;
   return (
     <>
       {letter && (
