@@ -107,6 +107,7 @@ fn entry_to_proto(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
         at: entry.at.0,
         occurred: entry.occurred.0,
         cause: Some(v1::timeline_entry::Cause { cause: Some(cause), ..Default::default() }),
+        order: None,
         parts: entry
             .parts
             .iter()
