@@ -244,6 +244,8 @@ impl Progress {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NotedEmail {
     pub place: String,
+    /// The name of its template; empty if it has none, or that is computed.
+    pub template: String,
     /// The number of the event that created it.
     pub number: u64,
     pub created_at: Time,
@@ -256,6 +258,7 @@ impl NotedEmail {
         let reports = self.reports.map_or("", Reaction::signal_type);
         Value::List(vec![
             Value::String(self.place.clone()),
+            Value::String(self.template.clone()),
             encode_number(&self.number),
             Value::Timestamp(self.created_at),
             Value::String(reports.to_owned()),
@@ -264,13 +267,19 @@ impl NotedEmail {
 
     fn decode(value: &Value) -> Option<NotedEmail> {
         let Value::List(fields) = value else { return None };
-        let [Value::String(place), number, Value::Timestamp(at), Value::String(reports)] =
-            fields.as_slice()
+        let [
+            Value::String(place),
+            Value::String(template),
+            number,
+            Value::Timestamp(at),
+            Value::String(reports),
+        ] = fields.as_slice()
         else {
             return None;
         };
         Some(NotedEmail {
             place: place.clone(),
+            template: template.clone(),
             number: decode_number(number)?,
             created_at: *at,
             reports: Reaction::from_signal_type(reports),

@@ -5,6 +5,10 @@ use super::compiled::CompiledJourney;
 use crate::executions::split::NEUTRAL_OUTCOME;
 
 impl CompiledJourney {
+    pub(crate) fn has_blocking_entries(&self) -> bool {
+        self.entry.iter().any(|rule| self.is_blocking_stage(&self.stages[rule.stage].name))
+    }
+
     /// Whether nothing but such a rule leads to this stage. Nobody has really entered the journey
     /// through it, so the counts by day and week leave its runs out.
     pub fn is_blocking_stage(&self, name: &str) -> bool {

@@ -120,7 +120,7 @@ pub struct LanguageUse {
     pub local_waits: bool,
     /// An expression calls `earlier` or `first_order`, so each move notes the signal behind it.
     pub handled_signals: bool,
-    /// An expression calls `ignored`, so customer records track their last tracked email.
+    /// The journey calls `ignored`, or may unsubscribe those who do not react, so customer records track their last tracked email.
     pub ignored_emails: bool,
     /// An expression calls `first_order`, or limits `purchases` to a period.
     pub purchase_functions: bool,

@@ -9,7 +9,6 @@
 
 pub(crate) mod conditions;
 pub mod edit;
-mod source;
 
 use crate::language::compiled::{Action, CompiledJourney};
 

@@ -71,8 +71,10 @@ impl CompiledJourney {
             let kind = reaction.signal_type();
             self.listens.contains(kind) || self.happened.contains(kind)
         };
-        self.uses.reactions = Reaction::ALL.into_iter().any(is_tested)
-            && self.actions().any(Action::is_email_to_customer);
+        let tests_reactions = Reaction::ALL.into_iter().any(is_tested);
+        self.uses.reactions = tests_reactions && self.actions().any(Action::is_email_to_customer);
+        self.uses.ignored_emails |=
+            tests_reactions && self.skips_untracked && self.actions().any(Action::unsubscribes);
 
         if self.uses.ignored_emails {
             self.happened.insert(SENT_SIGNAL.to_owned());
@@ -145,19 +147,20 @@ impl CompiledJourney {
         Reaction::ALL.into_iter().filter(is_tested).collect()
     }
 
-    /// Whether a transition can be taken because an email of this journey was not opened or clicked.
+    /// Whether a transition can be taken because an email was not opened or clicked.
     pub fn depends_on_ignored_email(&self, stage: &Stage, way: &Transition) -> bool {
         let is_automatic = way.trigger.is_timed() || matches!(way.trigger, Trigger::Condition);
         let forks = |missed: &MissedReaction<'_>| missed.to != way.to || !way.actions.is_empty();
-        self.uses.reactions
-            && is_automatic
-            && (self.reactions_awaited_until(stage, way).iter().any(forks)
-                || !self.reactions_deciding(stage, way).is_empty())
-            && self.emails_up_to(stage).next().is_some()
+        let tests_reaction = self.reactions_awaited_until(stage, way).iter().any(forks)
+            || !self.reactions_deciding(stage, way).is_empty();
+        let is_idle = way.idle().is_some_and(|(types, _)| reactions_among(types).next().is_some());
+        is_automatic
+            && ((tests_reaction && self.emails_up_to(stage).next().is_some())
+                || ((tests_reaction || is_idle) && self.leads_to_unsubscribing(way)))
     }
 
     /// Whether a transition can unsubscribe the customer before they are sent another email.
-    fn leads_to_unsubscribing(&self, way: &Transition) -> bool {
+    pub(crate) fn leads_to_unsubscribing(&self, way: &Transition) -> bool {
         let until_email = |stage: &Stage| {
             let emails = stage.enter.iter().any(Action::is_email_to_customer);
             next_stages(stage).filter(|_| !emails).collect()

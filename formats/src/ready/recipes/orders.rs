@@ -103,7 +103,7 @@ fn includes_product((items, name): (&String, &str)) -> String {
     }
     pattern.push('$');
     format!(
-        "({items}).map(item, item.name).exists(item, string(item).matches({}))",
+        "(({items}).map(item, item.name)).exists(item, string(item).matches({}))",
         literal(&pattern)
     )
 }

@@ -69,11 +69,16 @@ impl Customer {
     /// Whether the customer was sent an email in the period that could report a reaction, and has
     /// not reacted to any email in that period.
     pub(crate) fn has_ignored(&self, reaction: Reaction, within: Option<Span>, now: Time) -> bool {
-        let activity = &self.activity;
-        let sent = activity.filtered.get(&tracked_email_key(reaction)).copied();
+        let sent = self.last_email_reporting(reaction, now);
         sent.is_some_and(|sent| is_in_period(sent, within, now))
-            && activity.latest(BOUNCED_SIGNAL, now) < sent
-            && !activity.happened(reaction.signal_type(), within, now)
-            && !self.has_declined_tracking()
+            && !self.activity.happened(reaction.signal_type(), within, now)
+    }
+
+    /// When the customer was last sent an email that can report a reaction; `None` if one has
+    /// bounced since, or they have declined tracking.
+    pub(crate) fn last_email_reporting(&self, reaction: Reaction, now: Time) -> Option<Time> {
+        let sent = self.activity.filtered.get(&tracked_email_key(reaction)).copied();
+        let has_bounced = self.activity.latest(BOUNCED_SIGNAL, now) >= sent;
+        sent.filter(|_| !has_bounced && !self.has_declined_tracking())
     }
 }

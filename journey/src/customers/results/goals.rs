@@ -39,7 +39,7 @@ impl JourneyGoal {
         let named = goal.expressions().map(|text| ("goal", text.as_str()));
         // The journey's compiler has checked them.
         let sources = VariableSources::read(named).unwrap_or_default();
-        let has_blocking_entries = versions.any(has_blocking_entries);
+        let has_blocking_entries = versions.any(CompiledJourney::has_blocking_entries);
 
         let period = goal.within.as_ref().map(|(span, _)| span.0.to_string());
         let flags = format!("{sends_messages} {has_blocking_entries}");
@@ -87,16 +87,6 @@ impl JourneyGoal {
             && run.ended_at == run.entry.arrival
             && run.first_message.is_none()
     }
-}
-
-/// Whether an entry rule leads straight to an end without actions, besides the ordinary ones. Such
-/// a rule keeps a late failure from reopening a paid invoice.
-fn has_blocking_entries(version: &CompiledJourney) -> bool {
-    let is_blocking = |stage: usize| {
-        version.stages.get(stage).is_some_and(|stage| stage.end.is_some() && stage.enter.is_empty())
-    };
-    version.entry.iter().any(|rule| is_blocking(rule.stage))
-        && !version.entry.iter().all(|rule| is_blocking(rule.stage))
 }
 
 impl Order {

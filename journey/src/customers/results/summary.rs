@@ -69,12 +69,14 @@ impl Customer {
         summary
     }
 
-    /// Whether more than one order had been placed by `time`, paid or not.
-    pub(crate) fn has_several_orders_by(&self, time: Time) -> bool {
+    /// Whether another order, paid or not, precedes the latest one that was placed by `time`. That
+    /// one may itself be a test, or have been cancelled since.
+    pub(crate) fn has_order_before_latest(&self, time: Time) -> bool {
         let Some(results) = self.results.as_deref() else { return false };
-        let standing = results.orders.iter().filter(|order| order.is_standing());
+        let placed =
+            results.orders.iter().filter(|order| order.is_placed && order.placed_at <= time);
         results.folded.first_order_at.is_some()
-            || standing.filter(|order| order.placed_at <= time).nth(1).is_some()
+            || placed.rev().skip(1).any(|order| order.is_standing())
     }
 
     /// The time of each listed purchase, oldest first, and the millionths that it adds to

@@ -5,12 +5,12 @@ use super::failed::SYSTEM_ACTOR;
 use super::moves::MoveContext;
 use super::{AttemptResult, DecisionBuilder};
 use crate::customers::activity::OccurrenceRange;
-use crate::customers::contact::message::action_at;
 use crate::customers::contact::reaction::{BOUNCED_SIGNAL, Reaction};
 use crate::data::signal::Signal;
 use crate::data::value::Value;
 use crate::executions::event::{Attribution, Cause, EventKind};
 use crate::executions::execution::{PendingAction, Status};
+use crate::executions::idle;
 use crate::executions::notes::{self, NotedEmail};
 use crate::executions::split::NEUTRAL_OUTCOME;
 use crate::feature::Feature;
@@ -66,11 +66,20 @@ impl DecisionBuilder<'_> {
         if !self.notes_emails() || !action.is_email_to_customer() {
             return;
         }
-        let place = action.place.clone();
         let mut emails = self.state.noted_emails().unwrap_or_default();
-        emails.retain(|email| email.place != place);
-        emails.push(NotedEmail { place, number, created_at: self.at, reports: None });
+        emails.retain(|email| email.place != action.place);
+        emails.push(self.unsent_email(action, number));
         self.emit(notes::emails_event(&emails[emails.len().saturating_sub(MAX_NOTED_EMAILS)..]));
+    }
+
+    fn unsent_email(&self, action: &Action, number: u64) -> NotedEmail {
+        NotedEmail {
+            place: action.place.clone(),
+            template: action.literal_text("template").unwrap_or_default().to_owned(),
+            number,
+            created_at: self.at,
+            reports: None,
+        }
     }
 
     /// Notes what a sent email can report. A retried email may have a later number than its note.
@@ -93,12 +102,16 @@ impl DecisionBuilder<'_> {
     /// been reported. Returns whether it did.
     pub(super) fn bypass_if_untracked(&mut self, way: &Transition) -> bool {
         let applies = self.compiled.skips_untracked && !way.continues_untracked;
-        let Some(stage) = self.stage().filter(|_| applies && self.notes_emails()) else {
+        let tests_reactions = self.notes_emails() || self.compiled.uses.ignored_emails;
+        let Some(stage) = self.stage().filter(|_| applies && tests_reactions) else {
             return false;
         };
         let awaited = self.compiled.reactions_awaited_until(stage, way);
         let mut routes = self.unchosen_branches(stage, way);
         routes.extend(awaited.iter().filter_map(|missed| self.awaited_route(stage, missed)));
+        if routes.is_empty() {
+            routes = self.routes_away_from_unsubscribing(stage, way, &awaited);
+        }
 
         // One email that really was ignored is enough to take the transition.
         if routes.is_empty() || routes.iter().any(|route| route.is_open) {
@@ -132,11 +145,14 @@ impl DecisionBuilder<'_> {
     /// The routes that the stage's conditions would have chosen instead, after a reaction to the
     /// latest email that makes a difference.
     fn unchosen_branches(&self, stage: &Stage, taken: &Transition) -> Vec<OtherRoute> {
+        // Before a run's first email, `happened` asks about the customer's past.
+        let has_had_no_email = self.state.noted_emails().is_some_and(|noted| noted.is_empty());
+
         let tested = self.compiled.reactions_deciding(stage, taken);
         let routes = tested.into_iter().filter_map(|reaction| {
-            let emails = self.candidate_emails(stage);
-            emails.iter().rev().find_map(|email| {
-                let instead = self.branch_after(stage, taken, &self.stand_in(reaction, email));
+            self.candidate_emails(stage).iter().rev().find_map(|email| {
+                let signal = self.stand_in(reaction, email);
+                let instead = self.branch_after(stage, taken, &signal, !has_had_no_email);
                 let is_same = instead.is_some_and(|way| way.place == taken.place);
                 let to = instead.and_then(|way| way.to);
                 (!is_same).then(|| OtherRoute { to, is_open: self.can_report(email, reaction) })
@@ -145,16 +161,54 @@ impl DecisionBuilder<'_> {
         routes.collect()
     }
 
-    /// The transition that would be taken in place of `taken`, had this signal just arrived.
+    /// If a transition unsubscribes someone for not reacting to any email, the reactions that would
+    /// have spared them. They need to have been sent a tracked email, during the wait if it is one.
+    fn routes_away_from_unsubscribing(
+        &self,
+        stage: &Stage,
+        way: &Transition,
+        awaited: &[MissedReaction<'_>],
+    ) -> Vec<OtherRoute> {
+        let idle_types = way.idle().into_iter().flat_map(|(types, _)| types);
+        let in_wait = idle_types.filter_map(|kind| Reaction::from_signal_type(kind));
+        let in_wait = in_wait.chain(awaited.iter().map(|missed| missed.reaction));
+        let wait_start = idle::period_start(&self.state, &way.place);
+
+        let changes_branch = |reaction: &Reaction| {
+            let signal = Signal::new(SYSTEM_ACTOR, &way.place, reaction.signal_type());
+            self.branch_after(stage, way, &signal, true)
+                .is_none_or(|other| other.place != way.place)
+        };
+        let in_branch =
+            self.compiled.reactions_deciding(stage, way).into_iter().filter(changes_branch);
+
+        let periods =
+            in_wait.map(|one| (one, Some(wait_start))).chain(in_branch.map(|one| (one, None)));
+        let routes = Vec::from_iter(periods.map(|(reaction, since)| {
+            let sent = self.customer.last_email_reporting(reaction, self.at);
+            OtherRoute { to: None, is_open: sent.is_some() && sent >= since }
+        }));
+        if routes.is_empty() || self.compiled.leads_to_unsubscribing(way) {
+            routes
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// The transition that would be taken in place of `taken`, had this signal just arrived. It
+    /// always sets its variables, and `counts_as_happened` says whether `happened` sees it too.
     fn branch_after<'s>(
         &self,
         stage: &'s Stage,
         taken: &Transition,
         signal: &Signal,
+        counts_as_happened: bool,
     ) -> Option<&'s Transition> {
         let base = &self.compiled.base;
         let mut customer = self.customer.clone();
-        customer.activity.record(&signal.kind, OccurrenceRange::at(self.at));
+        if counts_as_happened {
+            customer.activity.record(&signal.kind, OccurrenceRange::at(self.at));
+        }
         let mut state = self.state.clone();
         for variable in self.compiled.variables.iter().filter(|one| one.on.contains(&signal.kind)) {
             let value =
@@ -189,19 +243,11 @@ impl DecisionBuilder<'_> {
         Some(OtherRoute { to: missed.to, is_open: self.can_report(email, missed.reaction) })
     }
 
-    /// The run's emails, oldest first. A migrated run may have been sent some without taking notes,
-    /// and nothing is known about those.
+    /// The emails that a rule can be about, with the run's latest at the end. Those that it has not
+    /// noted come first, and count as unsent: it took another path, or was migrated.
     fn candidate_emails(&self, stage: &Stage) -> Vec<NotedEmail> {
-        if let Some(noted) = self.state.noted_emails() {
-            return noted;
-        }
-        let unknown = |email: &Action| NotedEmail {
-            place: email.place.clone(),
-            number: 0,
-            created_at: self.at,
-            reports: None,
-        };
-        self.compiled.emails_up_to(stage).map(unknown).collect()
+        let possible = self.compiled.emails_up_to(stage).map(|email| self.unsent_email(email, 0));
+        possible.chain(self.state.noted_emails().unwrap_or_default()).collect()
     }
 
     fn can_report(&self, email: &NotedEmail, reaction: Reaction) -> bool {
@@ -213,7 +259,7 @@ impl DecisionBuilder<'_> {
     /// The signal that a reaction to an email would send, with the fields that identify the email.
     fn stand_in(&self, reaction: Reaction, email: &NotedEmail) -> Signal {
         let place = email.place.as_str();
-        let template = action_at(self.compiled, place).and_then(|one| one.literal_text("template"));
+        let template = Some(email.template.as_str()).filter(|name| !name.is_empty());
         let fields = [("journey", self.state.journey.as_str()), ("place", place)].into_iter();
         let fields = fields.chain(template.map(|template| ("template", template)));
         let data = fields.map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())));

@@ -2,9 +2,9 @@
 //! otherwise, as a draft often is not.
 
 use super::conditions::{resists_widening, widen};
-use super::source::Source;
 use super::{GROUPS, TEST_KEY};
 use crate::language::place::{Item, Part, Place};
+use crate::language::source::Source;
 use crate::problem::shorten;
 use std::collections::BTreeSet;
 

@@ -318,12 +318,12 @@ impl<'a> Evaluator<'a> {
             }
             Node::Subscriber => {
                 let customer = self.scope.customer;
-                let source = self.journey.subscriptions.as_ref();
-                let current = source.and_then(|source| source.newsletter(customer));
-                Ok(bool_value(current.map_or_else(
-                    || customer.has_subscribed_with_address(),
-                    |subscription| subscription.is_subscribed,
-                )))
+                let Some(source) = &self.journey.subscriptions else {
+                    return Ok(bool_value(customer.has_subscribed_with_address()));
+                };
+                let unknown = || EvalFailure::Unknown(vec!["subscriber()".to_owned()]);
+                let current = source.newsletter(customer).ok_or_else(unknown)?;
+                Ok(bool_value(current.is_subscribed))
             }
             Node::FirstOrder => Ok(bool_value(super::purchases::is_first_order(&self.scope))),
             Node::Happened(call) => Ok(bool_value(call.holds(&self.scope))),

@@ -71,7 +71,7 @@ fn to_amount(millionths: i128) -> Value {
 pub(super) fn is_first_order(scope: &Scope<'_>) -> bool {
     let handled = scope.signal.map(|signal| signal.occurred_at(scope.now));
     let time = handled.or_else(|| scope.execution.map(Execution::last_move_by_signal));
-    !scope.customer.has_several_orders_by(time.unwrap_or(scope.now))
+    !scope.customer.has_order_before_latest(time.unwrap_or(scope.now))
 }
 
 /// `purchases.count(90d)` or `purchases.spent(90d)`.

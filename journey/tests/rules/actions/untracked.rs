@@ -103,10 +103,55 @@ fn the_transition_can_ask_to_be_taken_anyway() {
 }
 
 #[test]
-fn a_wait_for_another_senders_email_is_unaffected() {
+fn a_wait_for_another_senders_email_is_unaffected_unless_it_unsubscribes() {
     let other =
         WAIT.replace("clicked", r#"clicked, where: signal.data.journey == "broadcast.may""#);
-    assert_ends(&journey(PLAIN, &other, ""), "", "", RETIRED);
+    let unsubscribing = journey(PLAIN, &other, "");
+    assert_ends(&unsubscribing, "", "", SPARED);
+    assert_ends(&unsubscribing.replace("email.unsubscribed", "crm.flagged"), "", "", RETIRED);
+}
+
+#[test]
+fn nobody_is_unsubscribed_for_ignoring_emails_that_they_were_not_sent() {
+    let sent = |is_tracked: bool| {
+        format!("- {{ after: 1h, signal: email.sent, data: {{ tracked: {is_tracked} }} }}")
+    };
+    for transitions in [
+        "{ to: retired, idle: email.opened, for: 7d }",
+        "{ to: stays, on: email.clicked }, { to: retired, after: 7d }",
+        "{ to: retired, after: 7d, when: '!happened(email.clicked)' }",
+    ] {
+        let text = format!(
+            "
+journey: sunset
+entry: [{{ on: web.idle }}]
+stages:
+  - {{ stage: watching, transitions: [{transitions}, {{ to: stays, on: a.b }}] }}
+  - {{ stage: stays, end: converted }}
+  - {{ stage: retired, enter: [{{ signal: {{ type: email.unsubscribed }} }}], end: lost }}
+"
+        );
+        assert_ends(&text, "", "", SPARED);
+        assert_ends(&text, "", &sent(false), SPARED);
+        assert_ends(&text, "", &sent(true), RETIRED);
+    }
+}
+
+#[test]
+fn an_email_on_a_path_that_the_run_did_not_take_was_not_ignored() {
+    let text = r#"
+journey: ask
+entry: [{ on: web.idle }]
+stages:
+  - { stage: choosing, transitions: [{ to: asked, when: has(customer.vip) }, { to: waiting, otherwise: true }] }
+  - stage: asked
+    enter: [{ email: { to: "{{ customer.email }}", template: question } }]
+    transitions: [{ to: waiting, otherwise: true }]
+  - { stage: waiting, transitions: [{ to: stays, on: email.clicked }, { to: ignored, after: 7d }] }
+  - { stage: stays, end: converted }
+  - { stage: ignored, end: lost }
+"#;
+    assert_ends(text, "", "", SPARED);
 }
 
 #[test]

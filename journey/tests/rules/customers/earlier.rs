@@ -86,6 +86,11 @@ fn a_first_order_is_one_that_no_other_order_precedes() {
         (AT_ONCE, &[("0d", one), ("0d", two)], "other"),
         (AT_ONCE, &[("0d", one), ("1d", one)], "matches"),
         (AT_ONCE, &[("0d", one), ("1h", cancelled), ("1d", two)], "matches"),
+        (
+            "after: 2d",
+            &[("0d", one), ("3d", two), ("4d", r#"shop.cancelled {"id": 2}"#), ("6d", "wait")],
+            "other",
+        ),
         ("after: 2d", &[("0d", one), ("1d", two), ("3d", "wait")], "matches"),
         ("after: 2d", &[("0d", one), ("3d", two), ("6d", "wait")], "other"),
     ] {

@@ -1,11 +1,15 @@
 //! Describes audiences, with the member counts that the shards' owners keep.
 
 use super::{AudiencesService, audience_index, not_found, usage};
+use crate::executions::run_blocking_read;
+use crate::ready_journeys::corrections::fault_to_proto;
 use sojourn_engine::audience::summary;
 use sojourn_engine::batch::recipients::broadcast_using_audience;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::customers::audience::SavedAudience;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::language::faults::{Findings, find_in_audience};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::with_reason;
 use sojourn_node_runtime::every_shard::every_shard;
@@ -116,7 +120,28 @@ pub(super) async fn get(
     let mut audience = definition(api, space, &request.name)?;
     let missing_shards =
         count_members(api, &call, space, std::slice::from_mut(&mut audience)).await?;
-    Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards, ..Default::default() })
+    let Findings { faults, corrected } = find_faults(api, space, &audience).await?;
+    let faults = faults.iter().map(fault_to_proto).collect();
+    let corrected_text = corrected.unwrap_or_default();
+    Ok(v1::GetAudienceResponse { audience: Some(audience), missing_shards, faults, corrected_text })
+}
+
+/// Finds none until the cluster can run their corrections.
+async fn find_faults(
+    api: &ApiContext,
+    space: &str,
+    audience: &v1::Audience,
+) -> Result<Findings, Status> {
+    let index = audience_index(&api.catalog.newest_view(), space);
+    let saved = index.get(&audience.name).filter(|saved| {
+        api.catalog.level().has(Feature::CustomerConditions)
+            && !saved.audience.when.reactions_assumed_absent().is_empty()
+    });
+    let Some(parsed) = saved.map(|saved| saved.audience.clone()) else {
+        return Ok(Findings::default());
+    };
+    let text = audience.text.clone();
+    run_blocking_read(move || Ok(find_in_audience(&text, &parsed))).await
 }
 
 pub(super) async fn list(

@@ -1,7 +1,7 @@
 //! The ReadyJourneys service. [`sojourn_formats::ready`] writes the journeys. This module tells it
 //! about the workspace, previews the emails and saves the result.
 
-mod corrections;
+pub(crate) mod corrections;
 mod create;
 mod preview;
 mod register;

@@ -144,8 +144,8 @@ test("every key of the journey schema has a form field", { timeout: 60_000 }, as
     Object.keys(schema.properties ?? {}).flatMap((key) => (offered.get(schema)?.has(key) ? [] : `${name}.${key}`)),
   );
   expect(objects.length).toBeGreaterThan(10);
-  // Catching up is right for nearly everyone, so only the text can turn it off.
-  expect(missing).toEqual(["Journey.reorder_within"]);
+  // Catching up, and sparing those whose email was untracked, are right for nearly everyone, so only the text can turn them off.
+  expect(missing).toEqual(["Journey.reorder_within", "Transition.if_untracked"]);
 });
 
 test("the forms show the signals that update a variable", () => {

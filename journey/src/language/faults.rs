@@ -9,23 +9,31 @@ mod tests;
 
 pub use journey::find_in_journey;
 
+use crate::customers::audience::Audience;
 use edit::Edits;
-use sojourn_journey::customers::audience::Audience;
-use sojourn_proto::v1::ReadyFault;
 
 /// The faults of one definition.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
-    pub faults: Vec<ReadyFault>,
+    pub faults: Vec<Fault>,
     /// The definition without them; `None` if it has none, or needs manual changes.
     pub corrected: Option<String>,
 }
 
-fn fault(problem: impl Into<String>, remedy: impl Into<String>) -> ReadyFault {
-    ReadyFault { problem: problem.into(), remedy: remedy.into(), example: String::new() }
+/// One kind of fault, in words for the person who built the definition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fault {
+    /// What goes wrong for customers.
+    pub problem: &'static str,
+    /// What to change manually.
+    pub remedy: &'static str,
 }
 
-fn unsent_readers_fault() -> ReadyFault {
+fn fault(problem: &'static str, remedy: &'static str) -> Fault {
+    Fault { problem, remedy }
+}
+
+fn unsent_readers_fault() -> Fault {
     fault(
         "“Did not click” or “Did not open” includes people who were never sent a tracked email.",
         "Remove that condition and add it again, or write `ignored(…)` in place of `!happened(…)`.",
@@ -46,5 +54,5 @@ pub fn find_in_audience(text: &str, audience: &Audience) -> Findings {
                 && one.when.reactions_assumed_absent().is_empty()
         })
     };
-    Findings { faults: vec![unsent_readers_fault()], corrected: edits.apply().filter(is_corrected) }
+    Findings { faults: vec![unsent_readers_fault()], corrected: edits.text.filter(is_corrected) }
 }

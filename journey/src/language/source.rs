@@ -161,6 +161,16 @@ impl<'t> Source<'t> {
         }
     }
 
+    /// Adds an entry that is written out, such as `restart: true`, before the last key of a map.
+    pub fn insert_entry(&self, entry: &str) -> Option<String> {
+        let [last, _] = self.entries().last()?;
+        let start = last.range.start;
+        let indent = " ".repeat(self.column_of(start));
+        let separator =
+            if self.is_flow { ", ".to_owned() } else { format!("{}{indent}", self.line_break()) };
+        Some(self.splice(start..start, &format!("{entry}{separator}")))
+    }
+
     /// Removes a key of a map that has other keys.
     pub fn remove_key(&self, key: &str) -> String {
         let entries = self.entries().iter().map(|[name, value]| name.range.start..value.range.end);

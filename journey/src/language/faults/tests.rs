@@ -1,5 +1,5 @@
 use super::*;
-use sojourn_journey::language::compile::{CompileContext, Defaults, Journey};
+use crate::language::compile::{CompileContext, Defaults, Journey};
 
 /// The faults of a version that was published before the upgrade.
 fn find(text: &str) -> Findings {
@@ -41,7 +41,7 @@ fn an_earlier_signal_that_is_the_trigger_is_corrected_in_any_style_of_yaml() {
     for (trigger, written, corrected) in [
         ("shop.ordered", r#"happened("shop.ordered")"#, "'!first_order()'"),
         ("shop.ordered", r#""!happened(\"shop.ordered\")""#, "'first_order()'"),
-        ("shop.ordered", "'happened(''shop.ordered'', 30d)'", "'earlier(''shop.ordered'', 30d)'"),
+        ("shop.ordered", "'happened(''shop.ordered'', 30d)'", r#""earlier('shop.ordered', 30d)""#),
         (
             "web.seen",
             ">-\n          !happened(web.seen)\n          && true",

@@ -1,6 +1,6 @@
 //! Rewrites calls of `happened` in an expression's source.
 
-use sojourn_journey::customers::contact::reaction::Reaction;
+use crate::customers::contact::reaction::Reaction;
 
 const CALL_START: &str = "happened(";
 

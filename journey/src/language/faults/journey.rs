@@ -2,12 +2,11 @@
 
 use super::calls::{self, Call, Replacement};
 use super::edit::{Edits, Step};
-use super::{Findings, fault, unsent_readers_fault};
-use sojourn_journey::data::time::Span;
-use sojourn_journey::language::compile::Journey;
-use sojourn_journey::language::compiled::{CompiledJourney, Exit, Reentry, Trigger};
-use sojourn_journey::language::expr::Expression;
-use sojourn_proto::v1::ReadyFault;
+use super::{Fault, Findings, fault, unsent_readers_fault};
+use crate::data::time::Span;
+use crate::language::compile::Journey;
+use crate::language::compiled::{CompiledJourney, Exit, Reentry, Trigger};
+use crate::language::expr::Expression;
 
 /// Starts the names of the variables in which the builder keeps the trigger's fields.
 const TRIGGER_VARIABLE_PREFIX: &str = "trigger_";
@@ -27,7 +26,7 @@ pub fn find_in_journey(
     search.check_untracked_emails();
 
     let Search { edits, faults, .. } = search;
-    let corrected = edits.apply().filter(|corrected| {
+    let corrected = edits.text.filter(|corrected| {
         !faults.is_empty() && (!with_text || Journey::compile_published(corrected).is_ok())
     });
     Findings { faults, corrected }
@@ -36,8 +35,8 @@ pub fn find_in_journey(
 struct Search<'a> {
     journey: &'a CompiledJourney,
     is_order: &'a dyn Fn(&str) -> bool,
-    edits: Edits<'a>,
-    faults: Vec<ReadyFault>,
+    edits: Edits,
+    faults: Vec<Fault>,
 }
 
 fn transition_path(stage: usize, transition: usize) -> Vec<Step> {
@@ -49,7 +48,7 @@ fn conjuncts(conditions: [&Option<Expression>; 2]) -> Vec<&str> {
 }
 
 impl Search<'_> {
-    fn report(&mut self, found: ReadyFault) {
+    fn report(&mut self, found: Fault) {
         if !self.faults.contains(&found) {
             self.faults.push(found);
         }
@@ -182,7 +181,6 @@ impl Search<'_> {
         let reentry = [Step::Key("reentry")];
         if journey.reentry != (Reentry::AfterExit { wait: Span(0) })
             || journey.instance_key.is_some()
-            || self.edits.has_key(&reentry, "restart")
         {
             return;
         }
@@ -204,7 +202,7 @@ impl Search<'_> {
                 way.to.is_some_and(|to| journey.stages[to].end.is_some())
                     && matches!(&way.trigger, Trigger::Any(types) if also_enters(types, [&way.where_, &way.when]))
             });
-        if !skips_entries {
+        if !skips_entries || self.edits.has_key(&reentry, "restart") {
             return;
         }
 
