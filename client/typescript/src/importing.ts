@@ -41,6 +41,7 @@ export class FileImport {
   readonly #connection: Connection;
   readonly #settings: ImportSettings;
   #id: string | undefined;
+  #mayBeRunning = false;
 
   constructor(connection: Connection, settings: ImportSettings) {
     this.#connection = connection;
@@ -50,13 +51,14 @@ export class FileImport {
   async run(path: string | URL, options: ImportOptions): Promise<ImportResult> {
     const file = await open(path);
     const name = basename(typeof path === "string" ? path : fileURLToPath(path));
-    const started = await this.#begin(file, name, options).finally(() => file.close());
-
-    const job = await this.#wait(started);
     try {
-      return await this.#conclude(job);
+      this.#id = (await this.#call("create", { options: encodeOptions(options) })).id;
+      await this.#upload(file, name);
+      const notes = await this.#prepare(options);
+      return await this.#conclude(await this.#start(), notes);
     } finally {
-      if (hasState(job, "WAITING", "REVIEWED")) await this.#discard();
+      await file.close();
+      if (this.#id !== undefined && !this.#mayBeRunning) await this.#discard();
     }
   }
 
@@ -66,18 +68,6 @@ export class FileImport {
     const signal = operation === "cancel" ? undefined : this.#settings.signal;
     const policy = { timeoutMs, signal, changes: operation === "start", repeatable: true };
     return transport.request(`imports/${operation}`, toJson({ workspace, id: this.#id, ...body }), policy);
-  }
-
-  async #begin(file: FileHandle, name: string, options: ImportOptions): Promise<wire.ImportJob> {
-    this.#id = (await this.#call("create", { options: encodeOptions(options) })).id;
-    try {
-      await this.#upload(file, name);
-      const request = { options: encodeOptions(options, await this.#chooseColumns(options)) };
-      return await this.#call(this.#settings.dryRun ? "review" : "start", request);
-    } catch (error) {
-      if (!(error instanceof UnknownOutcomeError)) await this.#discard();
-      throw error;
-    }
   }
 
   async #upload(file: FileHandle, name: string): Promise<void> {
@@ -92,29 +82,42 @@ export class FileImport {
     }
   }
 
-  async #chooseColumns(options: ImportOptions): Promise<wire.ListColumn[]> {
-    if (!("columns" in options) || !options.columns) return [];
-    const { problem, list } = await this.#preview();
-    if (!list?.columns.length) throw new RefusedError(problem, { code: "INVALID_ARGUMENT" });
-    return assignColumns(list.columns, options.columns);
+  /** Saves the options, and returns the notes on how the file is read with them. */
+  async #prepare(options: ImportOptions): Promise<string[]> {
+    let reading = await this.#preview(encodeOptions(options));
+    const proposed = reading.list?.columns ?? [];
+    if (proposed.length > 0 && "columns" in options && options.columns)
+      reading = await this.#preview(encodeOptions(options, assignColumns(proposed, options.columns)));
+    if (reading.problem) throw new RefusedError(reading.problem, { code: "INVALID_ARGUMENT" });
+
+    reading.warnings.forEach(warn);
+    return [...reading.warnings, ...reading.notes];
   }
 
-  async #preview(): Promise<wire.ImportReading> {
+  async #preview(options: object): Promise<wire.ImportReading> {
     for (;;) {
       try {
-        return (await this.#call<{ reading: wire.ImportReading }>("preview", {})).reading;
+        return (await this.#call<{ reading: wire.ImportReading }>("preview", { options })).reading;
       } catch (error) {
         if (!(error instanceof RefusedError && error.reason === "preparing")) throw error;
       }
     }
   }
 
-  async #wait(job: wire.ImportJob): Promise<wire.ImportJob> {
+  /** Starts the run or the review, and waits for its end. */
+  async #start(): Promise<wire.ImportJob> {
+    const { dryRun = false } = this.#settings;
+    this.#mayBeRunning = !dryRun;
+    let job = await this.#call(dryRun ? "review" : "start", {}).catch((error: unknown) => {
+      if (error instanceof RefusedError) this.#mayBeRunning = false;
+      throw error;
+    });
+
     while (hasState(job, "REVIEWING", "RUNNING")) {
       try {
         job = await this.#call("get", { wait_ms: PROGRESS_WAIT_MS });
       } catch (cause) {
-        if (this.#settings.dryRun) throw cause;
+        if (dryRun) throw cause;
         const { code, reason } = cause instanceof SojournError ? cause : { code: "CANCELLED", reason: "" };
         const message = `lost sight of import ${this.#id}, which may continue on the server: ${messageOf(cause)}`;
         throw new UnknownOutcomeError(message, { code, reason, cause });
@@ -124,12 +127,14 @@ export class FileImport {
     return job;
   }
 
-  async #conclude(job: wire.ImportJob): Promise<ImportResult> {
+  async #conclude(job: wire.ImportJob, notes: string[]): Promise<ImportResult> {
     const message = job.error?.message ?? (job.note || "it was cancelled");
     const details = { code: job.error ? CODES[job.error.code] : "CANCELLED", reason: job.error?.cause };
-    if (hasState(job, "WAITING")) throw new RefusedError(message, details);
+    if (hasState(job, "WAITING")) {
+      this.#mayBeRunning = false;
+      throw new RefusedError(message, details);
+    }
 
-    job.summary?.notes.forEach(warn);
     const hasRejectedRows = job.has_rows && Boolean(job.summary?.rejected);
     const { rows } = hasRejectedRows
       ? await this.#call<{ rows: RejectedRow[] }>("list-rejected-rows", { page_size: MAX_REJECTED_ROWS })
@@ -137,7 +142,7 @@ export class FileImport {
     const { rejectedFile } = this.#settings;
     if (rejectedFile !== undefined) await writeFile(rejectedFile, hasRejectedRows ? this.#readRejectedFile() : "");
 
-    const result = toImportResult(job, rows);
+    const result = toImportResult(job, rows, notes);
     if (hasState(job, "FAILED", "CANCELLED"))
       throw new ImportStoppedError(`import ${this.#id} stopped: ${message}`, result, details);
     return result;

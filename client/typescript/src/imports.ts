@@ -75,6 +75,8 @@ export interface SignalImport {
   history: boolean;
   /** Without `history`, a file is refused if its old rows would trigger actions. This sends them anyway. */
   sendOldRows?: boolean | undefined;
+  /** A file that seems to have a row per order item is refused unless the mapping has `gather`. This counts every row. */
+  noGather?: boolean | undefined;
 }
 
 export type ImportOptions = CustomerImport | EnrolmentImport | SuppressionImport | OrderImport | SignalImport;
@@ -94,13 +96,16 @@ export interface ImportResult {
   rejected: number;
   /** The first 1,000. */
   rejectedRows: RejectedRow[];
+  /** How the file was read, and anything else that needs attention. */
+  notes: string[];
   /** The import as the JSON API returned it. Its `summary` has the detailed counts. */
   raw: Record<string, unknown>;
 }
 
 function encodeList(options: PeopleOptions, columns: wire.ListColumn[]) {
   const { encoding, sheet, consent, tags, timeZone, dateOrder } = options;
-  return { encoding, sheet, consent, tags, columns, time_zone: timeZone, date_order: dateOrder };
+  const headings = Object.keys(options.columns ?? {});
+  return { encoding, sheet, consent, tags, columns, headings, time_zone: timeZone, date_order: dateOrder };
 }
 
 /** Without `columns`, the server chooses their uses. */
@@ -121,8 +126,10 @@ export function encodeOptions(options: ImportOptions, columns: wire.ListColumn[]
     }
     case "orders":
       return { signals: { orders_of: options.integration, currency: options.currency, history: true } };
-    case "signals":
-      return { signals: { mapping: options.mapping, history: options.history, send_old_rows: options.sendOldRows } };
+    case "signals": {
+      const { mapping, history, sendOldRows, noGather } = options;
+      return { signals: { mapping, history, send_old_rows: sendOldRows, no_gather: noGather } };
+    }
     default:
       throw new TypeError("kind must be customers, enrolment, suppressions, orders or signals");
   }
@@ -165,8 +172,9 @@ function countRows({ state, summary }: wire.ImportJob): [imported: number, skipp
   return [sum(signals.files.flatMap(({ fates }) => Object.values(fates))) - duplicates, duplicates];
 }
 
-export function toImportResult(job: wire.ImportJob, problems: RejectedRow[]): ImportResult {
+export function toImportResult(job: wire.ImportJob, problems: RejectedRow[], readingNotes: string[]): ImportResult {
   const [imported, skipped] = countRows(job);
   const rejectedRows = problems.map(({ line, reason }) => ({ line, reason }));
-  return { id: job.id, imported, skipped, rejected: job.summary?.rejected ?? 0, rejectedRows, raw: { ...job } };
+  const notes = [...readingNotes, ...(job.summary?.notes ?? [])];
+  return { id: job.id, imported, skipped, rejected: job.summary?.rejected ?? 0, rejectedRows, notes, raw: { ...job } };
 }

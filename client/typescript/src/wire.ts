@@ -132,6 +132,8 @@ export interface ListColumn {
 
 export interface ImportReading {
   problem: string;
+  notes: string[];
+  warnings: string[];
   list?: { columns: ListColumn[] };
 }
 

@@ -80,6 +80,8 @@ stages: [{ stage: invited, transitions: [{ to: over, at: vars.starts }] }, { sta
   await user.page.reload();
   await user.sees("The journey reads “room”");
   await saveScreenshot(user, "enrolment-review");
+  await user.button("Check again").click();
+  await user.button("Enrol 1 person").waitFor();
   await user.button("Back").click();
   expect(await user.page.getByLabel("starts").inputValue()).toBe("2030-03-04T17:00");
   await checkAppearance(user, "enrolment-form");

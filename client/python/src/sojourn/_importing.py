@@ -10,7 +10,7 @@ from typing import BinaryIO
 
 from ._credentials import FilePath
 from ._errors import ImportStoppedError, RefusedError, SojournError, UnknownOutcomeError, log
-from ._failure import CODES
+from ._failure import CODES, Failure
 from ._imports import CustomerImport, EnrolmentImport, ImportOptions, ImportResult, assign_columns, encode_options
 from ._models import Json
 from ._signal import to_json
@@ -23,6 +23,8 @@ OnProgress = Callable[[int, int | None], object]
 CHUNK_BYTES = 720_000
 PROGRESS_WAIT_MS = 1000
 MAX_REJECTED_ROWS = 1000
+DISCARD_SECONDS = 5
+STOPPED_STATES = ("IMPORT_JOB_STATE_FAILED", "IMPORT_JOB_STATE_CANCELLED")
 WORKING_STATES = ("IMPORT_JOB_STATE_REVIEWING", "IMPORT_JOB_STATE_RUNNING")
 
 
@@ -41,6 +43,7 @@ class FileImport:
     workspace: str
     timeout: float
     id: str = ""
+    may_be_running: bool = False
 
     def run(
         self,
@@ -51,29 +54,21 @@ class FileImport:
         on_progress: OnProgress | None,
     ) -> Steps[ImportResult]:
         with open(path, "rb") as file:
-            created = yield from self._call("create", {"options": encode_options(options, [])})
-            self.id = created["id"]
+            self.id = (yield from self._call("create", {"options": encode_options(options, [])}))["id"]
             try:
                 yield from self._upload(file, Path(path).name)
-                columns = yield from self._choose_columns(options)
-                request = {"options": encode_options(options, columns)}
-                job = yield from self._call("review" if dry_run else "start", request, changes=not dry_run)
-            except UnknownOutcomeError:
-                raise
-            except Exception:
-                yield from self._discard()
-                raise
+                notes = yield from self._prepare(options)
+                job = yield from self._start(dry_run, on_progress)
+                if job["state"] == "IMPORT_JOB_STATE_WAITING":
+                    self.may_be_running = False
+                    message, code, reason = _describe_stop(job)
+                    raise RefusedError(message, code=code, reason=reason)
+                result = yield from self._read_result(job, notes, rejected_file)
+            finally:
+                if not self.may_be_running:
+                    self._discard()
 
-        job = yield from self._wait(job, dry_run, on_progress)
-        if job["state"] == "IMPORT_JOB_STATE_WAITING":
-            yield from self._discard()
-            message, code, reason = _describe_stop(job)
-            raise RefusedError(message, code=code, reason=reason)
-
-        result = yield from self._read_result(job, rejected_file)
-        if job["state"] == "IMPORT_JOB_STATE_REVIEWED":
-            yield from self._discard()
-        elif job["state"] != "IMPORT_JOB_STATE_COMPLETED":
+        if job["state"] in STOPPED_STATES:
             message, code, reason = _describe_stop(job)
             raise ImportStoppedError(f"import {self.id} stopped: {message}", result, code=code, reason=reason)
         return result
@@ -95,24 +90,38 @@ class FileImport:
             # Lets a cancelled asyncio task stop here.
             yield 0
 
-    def _choose_columns(self, options: ImportOptions) -> Steps[list[Json]]:
-        if not isinstance(options, CustomerImport | EnrolmentImport) or not options.columns:
-            return []
+    def _preview(self, options: ImportOptions, columns: list[Json]) -> Steps[Json]:
         while True:
             try:
-                reading = (yield from self._call("preview", {}))["reading"]
-                break
+                reading: Json = (yield from self._call("preview", {"options": encode_options(options, columns)}))["reading"]
+                return reading
             except RefusedError as error:
                 if error.reason != "preparing":
                     raise
             yield 0
 
+    def _prepare(self, options: ImportOptions) -> Steps[list[str]]:
+        """Saves the options, and returns the notes on how the file is read with them."""
+        reading = yield from self._preview(options, [])
         proposed = reading.get("list", {}).get("columns")
-        if not proposed:
+        if proposed and isinstance(options, CustomerImport | EnrolmentImport) and options.columns:
+            reading = yield from self._preview(options, assign_columns(proposed, options.columns))
+        if reading["problem"]:
             raise RefusedError(reading["problem"], code="INVALID_ARGUMENT")
-        return assign_columns(proposed, options.columns)
 
-    def _wait(self, job: Json, dry_run: bool, on_progress: OnProgress | None) -> Steps[Json]:
+        for warning in reading["warnings"]:
+            log.warning("%s", warning)
+        return [*reading["warnings"], *reading["notes"]]
+
+    def _start(self, dry_run: bool, on_progress: OnProgress | None) -> Steps[Json]:
+        """Starts the run or the review, and waits for its end."""
+        self.may_be_running = not dry_run
+        try:
+            job = yield from self._call("review" if dry_run else "start", {}, changes=not dry_run)
+        except RefusedError:
+            self.may_be_running = False
+            raise
+
         while job["state"] in WORKING_STATES:
             try:
                 job = yield from self._call("get", {"wait_ms": PROGRESS_WAIT_MS})
@@ -126,10 +135,8 @@ class FileImport:
             yield 0
         return job
 
-    def _read_result(self, job: Json, rejected_file: FilePath | None) -> Steps[ImportResult]:
+    def _read_result(self, job: Json, notes: list[str], rejected_file: FilePath | None) -> Steps[ImportResult]:
         summary = job.get("summary") or {}
-        for note in summary.get("notes", ()):
-            log.warning("%s", note)
         problems: list[Json] = []
         has_rejected_rows = job["has_rows"] and summary.get("rejected", 0) > 0
         if has_rejected_rows:
@@ -138,7 +145,7 @@ class FileImport:
             with open(rejected_file, "wb") as file:
                 if has_rejected_rows:
                     yield from self._download_rejected_rows(file)
-        return ImportResult._parse(job, problems)
+        return ImportResult._parse(job, problems, notes)
 
     def _download_rejected_rows(self, file: BinaryIO) -> Steps[None]:
         token = ""
@@ -148,7 +155,7 @@ class FileImport:
             if not (token := page["next_page_token"]):
                 return
 
-    def _discard(self) -> Steps[None]:
-        """Deletes the upload of an import that has not started. If that fails, it expires."""
-        with suppress(SojournError):
-            yield from self._call("cancel", {})
+    def _discard(self) -> None:
+        """Deletes the upload of an import that has not started. It makes one attempt, because a closed generator cannot pause."""
+        with suppress(Failure):
+            self.transport.attempt("imports/cancel", to_json({"workspace": self.workspace, "id": self.id}), DISCARD_SECONDS)

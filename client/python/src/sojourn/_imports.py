@@ -43,7 +43,7 @@ class _People(_Table):
 
     def _list(self, columns: list[Json]) -> Json:
         times = {"time_zone": self.time_zone, "date_order": self.date_order}
-        return {**self._table(), **times, "columns": columns, "tags": _texts(self.tags)}
+        return {**self._table(), **times, "columns": columns, "headings": list(self.columns), "tags": _texts(self.tags)}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -94,6 +94,8 @@ class SignalImport:
     """Whether the rows are past events, which send no messages about the past."""
     send_old_rows: bool = False
     """Without `history`, a file is refused if its old rows would trigger actions. This sends them anyway."""
+    no_gather: bool = False
+    """A file that seems to have a row per order item is refused unless the mapping has `gather`. This counts every row."""
 
 
 ImportOptions = CustomerImport | EnrolmentImport | SuppressionImport | OrderImport | SignalImport
@@ -118,7 +120,8 @@ def encode_options(options: ImportOptions, columns: list[Json]) -> Json:
         case OrderImport():
             return {"signals": {"orders_of": options.integration, "currency": options.currency, "history": True}}
         case SignalImport():
-            return {"signals": {"mapping": options.mapping, "history": options.history, "send_old_rows": options.send_old_rows}}
+            answers = {"send_old_rows": options.send_old_rows, "no_gather": options.no_gather}
+            return {"signals": {"mapping": options.mapping, "history": options.history, **answers}}
     raise TypeError("options must be a CustomerImport, EnrolmentImport, SuppressionImport, OrderImport or SignalImport")
 
 
@@ -160,15 +163,17 @@ class ImportResult:
     rejected: int
     rejected_rows: list[RejectedRow]
     """The first 1,000."""
+    notes: list[str]
+    """How the file was read, and anything else that needs attention."""
     raw: Json = field(repr=False)
     """The import as the JSON API returned it. Its `summary` has the detailed counts."""
 
     @classmethod
-    def _parse(cls, job: Json, problems: list[Json]) -> Self:
+    def _parse(cls, job: Json, problems: list[Json], notes: list[str]) -> Self:
         summary = job.get("summary") or {}
         imported, skipped = _count_rows(summary, is_review=job["state"] == "IMPORT_JOB_STATE_REVIEWED")
         rows = [RejectedRow(problem["line"], problem["reason"]) for problem in problems]
-        return cls(job["id"], imported, skipped, summary.get("rejected", 0), rows, job)
+        return cls(job["id"], imported, skipped, summary.get("rejected", 0), rows, [*notes, *summary.get("notes", ())], job)
 
 
 def _count_rows(summary: Json, is_review: bool) -> tuple[int, int]:

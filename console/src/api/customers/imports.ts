@@ -138,6 +138,7 @@ export function usePreview<T>(
   return {
     data: (data ?? latest)?.result,
     isCurrent: data !== undefined,
+    isReading: data === undefined && !error,
     error: error ? toApiError(error) : undefined,
     again: () => void refetch(),
   };

@@ -1,5 +1,6 @@
 // What every form shows about its file: the choices of encoding and sheet, and how the server reads it.
-import { Notice, Panel, SelectField } from "../../components";
+import type { ReactNode } from "react";
+import { MutedText, Notice, Panel, SelectField } from "../../components";
 import { hasQuestions } from "../../components/consent-columns";
 import { EncodingField } from "../../components/encoding-field";
 import type { ImportJob, ImportReading } from "../../api/customers/imports";
@@ -70,3 +71,8 @@ export function ReadingProblem({ reading }: { reading: ImportReading }) {
   if (problem === "" || needsEncoding || hasQuestions(consentColumns)) return null;
   return <Notice tone="bad">{rewordForConsole(problem)}</Notice>;
 }
+
+/** The text beside a form's last button, which is disabled while the file is read with changed options. */
+export const ButtonHint = ({ isReading, children }: { isReading: boolean; children: ReactNode }) => (
+  <MutedText>{isReading ? "Reading the file…" : children}</MutedText>
+);

@@ -113,8 +113,24 @@ const outcomeTitles: Partial<Record<ImportJobState, string>> = {
   [ImportJobState.FAILED]: "Import stopped",
 };
 
+function ConfirmButton({ state, job, label }: { state: ImportState; job: ImportJob; label: string }) {
+  const { step, isOutdated, review, start } = state;
+  return (
+    <>
+      <Button
+        look="primary"
+        disabled={step.busy}
+        onClick={() => (isOutdated ? review() : start({ revision: job.revision }))}
+      >
+        {isOutdated ? "Check again" : label}
+      </Button>
+      {isOutdated && <MutedText>These figures may have changed since the review.</MutedText>}
+    </>
+  );
+}
+
 function OutcomePanel({ state, job, outcome }: { state: ImportState; job: ImportJob; outcome: Outcome }) {
-  const { place, step, start, back } = state;
+  const { place, step, back } = state;
   const isReview = job.state === ImportJobState.REVIEWED;
   const hasSummary = job.summary !== undefined || !hasStopped(job);
   const title = outcomeTitles[job.state] ?? outcome.finished ?? "Import finished";
@@ -138,9 +154,7 @@ function OutcomePanel({ state, job, outcome }: { state: ImportState; job: Import
               <Button onClick={() => navigate({ ...place, import: undefined })}>Upload another file</Button>
             )}
             {isReview && canContinue(job) && outcome.confirm !== undefined ? (
-              <Button look="primary" disabled={step.busy} onClick={() => start({ revision: job.revision })}>
-                {outcome.confirm}
-              </Button>
+              <ConfirmButton state={state} job={job} label={outcome.confirm} />
             ) : (
               hasSummary && outcome.next
             )}

@@ -2,7 +2,7 @@
 import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../routing";
-import { Button, buttonClass, ErrorBox, LoadingSkeleton, MutedText, Page, Panel, TextField } from "../../components";
+import { Button, buttonClass, ErrorBox, LoadingSkeleton, Page, Panel, TextField } from "../../components";
 import { ConsentColumns } from "../../components/consent-columns";
 import { ReasonField } from "../../consent/reason-field";
 import { pluralise } from "../../format/numbers";
@@ -16,7 +16,7 @@ import {
   usePreview,
 } from "../../api/customers/imports";
 import { SuppressionReason } from "../../api/messaging/suppressions";
-import { FileFields, ReadingNotes, ReadingProblem } from "./file-fields";
+import { ButtonHint, FileFields, ReadingNotes, ReadingProblem } from "./file-fields";
 import { ImportFlow, type Outcome } from "./flow";
 import style from "./imports.module.css";
 import { describeSuppressions, TABLE_EXTENSIONS } from "./kinds";
@@ -35,6 +35,7 @@ function SuppressionForm({ state, job }: { state: ImportState; job: ImportJob })
   const {
     data: reading,
     isCurrent,
+    isReading,
     error,
     again,
   } = usePreview(job.id, JSON.stringify(options), preview, state.isEditing);
@@ -80,7 +81,7 @@ function SuppressionForm({ state, job }: { state: ImportState; job: ImportJob })
         <Button look="primary" disabled={!isCurrent || reading.problem !== ""} onClick={() => state.review(options)}>
           Review
         </Button>
-        <MutedText>Nothing changes until you confirm.</MutedText>
+        <ButtonHint isReading={isReading}>Nothing changes until you confirm.</ButtonHint>
       </div>
     </>
   );

@@ -9,6 +9,7 @@ import {
   changeImport,
   type ImportJob,
   ImportJobState,
+  ImportKind,
   type ImportOptionsInit,
   Imports,
   isDraft,
@@ -21,6 +22,8 @@ export type ImportRoute = Extract<
   WorkspaceRoute,
   { page: "customer-import" | "enrol" | "log-import" | "order-import" | "suppression-import" }
 >;
+
+const MAX_ENROLMENT_REVIEW_AGE_MS = 10 * 60_000;
 
 interface Upload {
   file: File;
@@ -71,6 +74,18 @@ function useUpload(place: ImportRoute, actor: () => string) {
 const hasOnlyFile = ({ files: [first, ...others] }: ImportJob, { name, size }: File) =>
   others.length === 0 && first?.name === name && first.size === BigInt(size);
 
+/** A run decides again whom to contact, so an enrolment can only be started from a recent review in this tab. */
+function useReviewAge(job: ImportJob | undefined) {
+  const [recent, setRecent] = useState<string>();
+  const isReviewed = job?.state === ImportJobState.REVIEWED;
+  useEffect(() => {
+    if (!isReviewed || recent === undefined) return undefined;
+    const timer = setTimeout(() => setRecent(undefined), MAX_ENROLMENT_REVIEW_AGE_MS);
+    return () => clearTimeout(timer);
+  }, [isReviewed, recent]);
+  return { isOutdated: job?.kind === ImportKind.ENROLMENT && recent !== job.id, markReviewed: setRecent };
+}
+
 export function useImport(place: ImportRoute) {
   const { workspace, import: id = "" } = place;
   const { actor } = useActorFields({ why: false });
@@ -87,8 +102,9 @@ export function useImport(place: ImportRoute) {
     await send();
     setReopened(undefined);
   });
-  const review = (options: ImportOptionsInit) =>
-    step.run(() => changeImport(Imports.method.review, { workspace, id, options }));
+  const { isOutdated, markReviewed } = useReviewAge(job);
+  const review = (options?: ImportOptionsInit) =>
+    step.run(() => changeImport(Imports.method.review, { workspace, id, options }).then(() => markReviewed(id)));
   const start = (request: { options: ImportOptionsInit } | { revision: bigint }) =>
     step.run(() => changeImport(Imports.method.start, { workspace, id, actor: actor(), ...request }));
 
@@ -114,7 +130,7 @@ export function useImport(place: ImportRoute) {
     step.reset();
     setReopened(id);
   };
-  return { place, read, job, upload, step, isEditing, isAmended, choose, repeat, review, start, back };
+  return { place, read, job, upload, step, isEditing, isAmended, isOutdated, choose, repeat, review, start, back };
 }
 
 export type ImportState = ReturnType<typeof useImport>;

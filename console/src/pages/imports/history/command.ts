@@ -51,6 +51,6 @@ export function cliCommand(
     ["paths", definition],
   ] as const;
   const given = formatFlags(flags);
-  if (format === "table") given.push("--detect-numbers");
+  if (format === "table" && isEvents && mapping.gather === "" && mapping.id === "") given.push("--no-gather");
   return `sojourn signal import ${shellQuote(file)} --history ${given.join(" ")}`;
 }

@@ -14,7 +14,7 @@ import {
   usePreview,
 } from "../../../api/customers/imports";
 import { type EventLogMapping, EventLogMappingSchema, EventLogPreviewSchema } from "../../../api/signals/event-logs";
-import { FileFields, ReadingNotes, ReadingProblem } from "../file-fields";
+import { ButtonHint, FileFields, ReadingNotes, ReadingProblem } from "../file-fields";
 import { ImportFlow } from "../flow";
 import style from "../imports.module.css";
 import { refersToCommand } from "../messages";
@@ -203,11 +203,11 @@ function LogImportForm({ state, job }: { state: ImportState; job: ImportJob }) {
                 >
                   Import {pluralise(Number(preview.events), noun)}
                 </Button>
-                <MutedText>
+                <ButtonHint isReading={read.isReading}>
                   {noun === "order"
                     ? "This starts no journey, sends nothing, and skips the orders that are already here."
                     : "Events are imported as history: journeys that use them catch up. They send nothing for the past, but do send the messages that are not due yet."}
-                </MutedText>
+                </ButtonHint>
               </div>
             </div>
           </Panel>

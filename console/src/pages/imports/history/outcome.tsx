@@ -4,6 +4,7 @@ import { Link } from "../../../routing";
 import { Button, buttonClass, Notice } from "../../../components";
 import { pluralise } from "../../../format/numbers";
 import {
+  hasStopped,
   type ImportJob,
   ImportJobState,
   type SignalImportSummary,
@@ -58,6 +59,12 @@ function Details({ job, counts, repeat }: DetailsProps) {
     <>
       {counts.isShopExport && job.state === ImportJobState.COMPLETED && (
         <p>Orders bring no names or consent. If you have not imported your shop’s customers yet, do that too.</p>
+      )}
+      {hasStopped(job) && (
+        <Notice tone="warn">
+          Until the rest is imported, overdue steps wait for the customers whose history is incomplete.
+          {counts.optOuts > 0n && " Some of the file’s opt-outs may be missing too."}
+        </Notice>
       )}
       <Conflicts job={job} counts={counts} repeat={repeat} />
       {edited > 0n && (

@@ -23,6 +23,7 @@ import type { ImportJob } from "../../../api/customers/imports";
 import { useJourneys } from "../../../api/journeys/journey";
 import { useTitleLookup } from "../../../api/journeys/titles";
 import { useSignalTitles } from "../../../api/signals/signal-titles";
+import { ButtonHint } from "../file-fields";
 import { ImportFlow } from "../flow";
 import style from "../imports.module.css";
 import { type ImportState, useImport } from "../use-import";
@@ -110,7 +111,7 @@ function EnrolmentForm({ state, job, target, namesType }: EnrolmentFormProps) {
             <Button look="primary" disabled={!list.isReady || type === ""} onClick={() => state.review(list.options)}>
               Review
             </Button>
-            <MutedText>Nothing is sent until you confirm.</MutedText>
+            <ButtonHint isReading={list.preview.isReading}>Nothing is sent until you confirm.</ButtonHint>
           </div>
         </>
       )}

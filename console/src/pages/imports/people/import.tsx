@@ -3,6 +3,7 @@ import type { WorkspaceRoute } from "../../../routing";
 import { CliEquivalent, Button, Page, MutedText } from "../../../components";
 import { shellQuote } from "../../../format/shell";
 import type { ImportJob } from "../../../api/customers/imports";
+import { ButtonHint } from "../file-fields";
 import { ImportFlow } from "../flow";
 import style from "../imports.module.css";
 import { type ImportState, useImport } from "../use-import";
@@ -23,11 +24,11 @@ function CustomerForm({ state, job }: { state: ImportState; job: ImportJob }) {
           <Button look="primary" disabled={!list.isReady} onClick={() => state.review(list.options)}>
             Review
           </Button>
-          <MutedText>
+          <ButtonHint isReading={list.preview.isReading}>
             {list.idQuestions.length > 0
               ? "First choose the ID columns under Connected applications."
               : "Nothing changes until you confirm."}
-          </MutedText>
+          </ButtonHint>
         </div>
       )}
       <CliEquivalent>{`sojourn customer import ${shellQuote(job.files[0]?.name ?? "")}${list.flags}`}</CliEquivalent>
