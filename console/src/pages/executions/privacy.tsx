@@ -164,6 +164,7 @@ export function PersonalData(props: Props) {
 
   return (
     <>
+      <p>Download everything that is stored about this person, or erase it for good.</p>
       {exporting.error && <ErrorBox error={exporting.error} again={exportAgain} />}
       <div className={style.buttons}>
         {mayExport && (

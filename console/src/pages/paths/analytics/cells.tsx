@@ -15,6 +15,7 @@ import { pluralise, formatNumber } from "../../../format/numbers";
 import { hourLabel, formatReportPeriod, localiseDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasMetric, isLifetimeValue } from "./cards";
+import { revenueColumnOf } from "./email-rows";
 import { exportColumns, exportHeadingColumns, toFileName } from "./export";
 import { formatChange, formatCardValue } from "./formats";
 import { recordsRouteForNumber } from "./places";
@@ -184,15 +185,24 @@ export function CardTable(of: ComputedCard) {
     (most, row) => Math.max(most, ...row.cells.map((cell, at) => (isShaded(row, at) ? valueOf(cell) : 0))),
     0,
   );
+  // An emails card can be wider than the page, so its revenue comes first.
+  const revenueColumn = revenueColumnOf(card, result);
+  const headings = [...result.columns.entries()].toSorted(
+    ([a], [b]) => Number(b === revenueColumn) - Number(a === revenueColumn),
+  );
   const columns: Column<CardRow>[] = [
     {
       key: "row",
       title: result.rowHeading,
       main: true,
-      render: ({ heading }) => <span className={style.heading}>{mark(heading, card.by)}</span>,
+      render: ({ heading }) => (
+        <span className={style.heading} data-total={isTotal(heading)}>
+          {mark(heading, card.by)}
+        </span>
+      ),
       saved: exportHeadingColumns(result),
     },
-    ...result.columns.map((heading, at): Column<CardRow> => ({
+    ...headings.map(([at, heading]): Column<CardRow> => ({
       key: String(at),
       title: mark(heading, card.split),
       number: true,

@@ -32,11 +32,15 @@ function withSubtotal(label: string, rows: CardRow[], { columns }: CardResult): 
   return [...rows, create(CardRowSchema, { heading: { label, kind: CardHeadingKind.TOTAL }, cells })];
 }
 
+/** The index of the column with an emails card's revenue, or -1. */
+export const revenueColumnOf = (card: Card, { columns }: CardResult) =>
+  card.type === "emails" ? columns.findIndex(({ label }) => label === "Revenue") : -1;
+
 /** The rows must still have the server's IDs as their headings. */
 export function withRankedEmailRows(card: Card, result: CardResult): CardResult {
   if (card.type !== "emails" || !card.variable || isTimeAxis(card.by)) return result;
 
-  const revenueColumn = result.columns.findIndex(({ label }) => label === "Revenue");
+  const revenueColumn = revenueColumnOf(card, result);
   const revenueOf = ({ cells }: CardRow) => cells[revenueColumn]?.value ?? 0;
   const named = result.rows.filter(isNamed).toSorted((a, b) => revenueOf(b) - revenueOf(a));
   const others = result.rows.filter((row) => !isNamed(row));
