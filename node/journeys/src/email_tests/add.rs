@@ -159,7 +159,8 @@ fn outside_reference_warnings(
     let asks = |text: &str| {
         text.contains(".template") && text.split(['"', '\'', '\\']).any(|part| part == template)
     };
-    let audiences = workspace.audiences.all().filter(|saved| asks(&saved.audience.when.source));
+    let audiences =
+        workspace.audiences.all().iter().filter(|saved| asks(&saved.audience.when.source));
     let audiences = audiences.map(|saved| format!("audience {}", saved.audience.name));
     let others = workspace.journeys.values().filter(|other| {
         other.name != journey && !other.deleted && other.live().is_some_and(|live| asks(&live.text))
