@@ -198,7 +198,7 @@ impl AudienceFile {
     /// The file can no longer be read, or the output cannot be written.
     #[doc(hidden)]
     pub fn write_rejected(&self, mut rejected: RejectedRows<'_>) -> std::io::Result<()> {
-        rejected.write_header(&self.table.headings)?;
+        rejected.write_header(&self.table.headings, self.table.separator)?;
         let written = self.table.for_each_row(|part, row| {
             let entry = self.table.part_name(part);
             rejected.offer(entry, row.line, &row.cells).map_err(|error| error.to_string())

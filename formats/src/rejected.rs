@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
 use std::path::Path;
 
+/// The most rejected rows that are written, because their reasons are held in memory.
+const MAX_WRITTEN_ROWS: usize = 500_000;
+
 /// The rejected rows of one file. Each of the file's readers can write them with their cells.
 #[doc(hidden)]
 pub struct RejectedRows<'a> {
@@ -17,6 +20,7 @@ pub struct RejectedRows<'a> {
     reasons: BTreeMap<String, BTreeMap<u64, String>>,
     out: &'a mut dyn Write,
     width: usize,
+    separator: &'static str,
 }
 
 /// The rows below a table's header.
@@ -33,18 +37,20 @@ impl<'a> RejectedRows<'a> {
         out: &'a mut dyn Write,
     ) -> RejectedRows<'a> {
         let mut reasons: BTreeMap<String, BTreeMap<u64, String>> = BTreeMap::new();
-        for problem in problems {
+        for problem in problems.take(MAX_WRITTEN_ROWS) {
             let reason = match problem.column.as_str() {
                 "" => problem.reason,
                 column => format!("column {column}: {}", problem.reason),
             };
             reasons.entry(problem.entry).or_default().entry(problem.line).or_insert(reason);
         }
-        RejectedRows { reasons, out, width: 0 }
+        RejectedRows { reasons, out, width: 0, separator: "," }
     }
 
-    pub(crate) fn write_header(&mut self, headings: &[String]) -> io::Result<()> {
+    pub(crate) fn write_header(&mut self, headings: &[String], separator: u8) -> io::Result<()> {
         self.width = headings.len();
+        // Semicolons tell readers and spreadsheets that a comma in a number is a decimal one.
+        self.separator = if separator == b';' { ";" } else { "," };
         // Without this mark, a spreadsheet does not read the file as UTF-8.
         self.out.write_all("\u{feff}".as_bytes())?;
         self.write_row(headings, REJECTION_HEADING)
@@ -59,18 +65,19 @@ impl<'a> RejectedRows<'a> {
     }
 
     fn write_row(&mut self, cells: &[String], reason: &str) -> io::Result<()> {
-        let mut row: Vec<Cow<'_, str>> = cells.iter().map(|cell| text_cell(cell)).collect();
+        let mut row = Vec::from_iter(cells.iter().map(|cell| escaped(cell)));
         row.resize(self.width.max(cells.len()), Cow::Borrowed(""));
-        row.push(text_cell(reason));
-        writeln!(self.out, "{}", row.join(","))
+        row.push(escaped(reason));
+        writeln!(self.out, "{}", row.join(self.separator))
     }
 
     pub(crate) fn write_list(
         mut self,
         headings: &[String],
+        separator: u8,
         rows: impl Iterator<Item = Result<Row, String>>,
     ) -> io::Result<()> {
-        self.write_header(headings)?;
+        self.write_header(headings, separator)?;
         for row in rows.map_while(Result::ok) {
             self.offer("", row.line, &row.cells)?;
         }
@@ -87,7 +94,7 @@ impl<'a> RejectedRows<'a> {
         let open = || settings.as_ref()?.open(name).ok().and_then(Reader::into_table);
         let lines = self.reasons.remove("").unwrap_or_default();
         let Some(mut table) = open() else {
-            self.write_header(&["Line".to_owned()])?;
+            self.write_header(&["Line".to_owned()], b',')?;
             return lines
                 .iter()
                 .try_for_each(|(line, why)| self.write_row(&[line.to_string()], why));
@@ -108,7 +115,7 @@ impl<'a> RejectedRows<'a> {
             }
         }
 
-        self.write_header(&table.headings)?;
+        self.write_header(&table.headings, table.rows.separator)?;
         while table.rows.advance() == Ok(true) {
             let by_order = || orders.get(&order_of(&table)?).copied();
             if let Some(reason) = lines.get(&table.rows.line).or_else(by_order) {
@@ -117,6 +124,14 @@ impl<'a> RejectedRows<'a> {
             }
         }
         Ok(())
+    }
+}
+
+/// A cell that a spreadsheet keeps as text, with either separator.
+fn escaped(text: &str) -> Cow<'_, str> {
+    match text_cell(text) {
+        cell if cell.contains(';') && !cell.starts_with('"') => Cow::Owned(format!("\"{cell}\"")),
+        cell => cell,
     }
 }
 

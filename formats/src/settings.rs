@@ -255,7 +255,12 @@ impl ReadSettings {
 
     fn locate<'a>(&'a self, name: &'a Path) -> &'a Path {
         let stored = self.stored_files.iter().find(|file| file.name == name);
-        stored.map_or(name, |file| &file.path)
+        match stored {
+            Some(file) => &file.path,
+            None if self.stored_files.is_empty() => name,
+            // A name from a user must never reach the server's own files.
+            None => Path::new(""),
+        }
     }
 
     /// Whether a file can be read more than once.

@@ -62,7 +62,9 @@ pub struct SuppressionBatch {
 pub struct SuppressionFile {
     rows: Skip<Fuse<ListRows>>,
     headings: Vec<String>,
+    separator: u8,
     row_count: u64,
+    rows_read: u64,
     addresses: Vec<usize>,
     consent: ConsentReader,
     default: SuppressionReason,
@@ -220,7 +222,9 @@ impl SuppressionFile {
             subscribed: 0,
             left_over: Vec::new(),
             headings,
+            separator: separator.unwrap_or(b','),
             row_count,
+            rows_read: 0,
         })
     }
 
@@ -229,13 +233,18 @@ impl SuppressionFile {
         self.row_count
     }
 
+    /// The number of rows whose entries have all been returned.
+    pub fn finished_rows(&self) -> u64 {
+        self.rows_read - u64::from(!self.left_over.is_empty())
+    }
+
     /// Writes the rejected rows with their cells, instead of reading any batch.
     ///
     /// # Errors
     /// The output cannot be written.
     #[doc(hidden)]
     pub fn write_rejected(self, rejected: RejectedRows<'_>) -> std::io::Result<()> {
-        rejected.write_list(&self.headings, self.rows)
+        rejected.write_list(&self.headings, self.separator, self.rows)
     }
 
     /// Whether the file has a column of topics, and so needs [`SuppressionFile::set_topics`].
@@ -289,6 +298,7 @@ impl SuppressionFile {
             SuppressionBatch { entries: std::mem::take(&mut self.left_over), rejected: Vec::new() };
         while batch.entries.len() + batch.rejected.len() < most {
             let Some(row) = self.rows.next() else { break };
+            self.rows_read += 1;
             self.add_row(&row?, &mut batch);
         }
         self.left_over = batch.entries.split_off(most.min(batch.entries.len()));

@@ -68,7 +68,7 @@ fn the_date_order_is_detected_only_if_the_rows_agree_on_it() {
 fn a_rejected_row_keeps_its_id_despite_the_column_with_its_reason() {
     let original = store("who;at;note\nada;2026-03-05;a, b\n", TIMES);
     let rejected = original.rejected(2);
-    assert!(rejected.ends_with("\nada,2026-03-05,\"a, b\",it is wrong\n"), "{rejected}");
+    assert!(rejected.ends_with("\nada;2026-03-05;\"a, b\";it is wrong\n"), "{rejected}");
     assert_eq!(store(rejected, TIMES).first_id(), original.first_id());
 }
 

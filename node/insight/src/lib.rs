@@ -5,7 +5,6 @@
 mod alerts;
 mod capacities;
 mod dashboards;
-mod event_logs;
 mod event_streams;
 mod experiments;
 mod exports;
@@ -23,7 +22,6 @@ use sojourn_node_runtime::registry::Registry;
 pub fn register(registry: &mut Registry<'_>) {
     registry.add_capacities(capacities::ALL);
     alerts::register(registry);
-    event_logs::register(registry);
     event_streams::register(registry);
     exports::register(registry);
     let paths = paths::register(registry);

@@ -95,10 +95,6 @@ pub const MAX_ALERT_RULES: usize = 500;
 pub const MAX_ALERT_RECIPIENTS: usize = 10;
 /// Bytes of an alert rule's subject, of a recipient, and of a notification's error.
 pub const MAX_ALERT_TEXT_BYTES: usize = 500;
-/// Bytes of an uploaded event log.
-pub const MAX_EVENT_LOG_BYTES: usize = 15 << 20;
-/// Rows of an uploaded event log.
-pub const MAX_EVENT_LOG_ROWS: u64 = 500_000;
 /// Saved views in a workspace.
 pub const MAX_VIEWS: usize = 1_000;
 /// Bytes of the name of a view, and of its address.

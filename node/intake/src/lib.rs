@@ -5,7 +5,9 @@
 mod capacities;
 mod cloud_events;
 mod customer_import;
+mod event_logs;
 pub mod hooks;
+pub mod imports;
 mod integrations;
 pub mod limits;
 mod meanings;
@@ -19,6 +21,7 @@ pub fn register(registry: &mut Registry<'_>) {
     registry.add_capacities(capacities::ALL);
     cloud_events::register(registry);
     customer_import::register(registry);
+    event_logs::register(registry);
     let hooks = hooks::register(registry);
     integrations::register(registry, hooks.clone());
     meanings::register(registry);

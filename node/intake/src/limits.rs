@@ -8,6 +8,12 @@ pub const MAX_STREAM_SIGNALS_IN_FLIGHT: usize = 1_024;
 pub const MAX_STREAM_BYTES_IN_FLIGHT: usize = 4 << 20;
 /// Signals in one response of the live feed.
 pub const MAX_FEED_PAGE_SIGNALS: u32 = 200;
+/// Bytes of an uploaded event log.
+pub const MAX_EVENT_LOG_BYTES: usize = 15 << 20;
+/// Rows of an uploaded event log.
+pub const MAX_EVENT_LOG_ROWS: u64 = 500_000;
+/// Rows of all files of one import of signals. Each takes some memory, to find its repeats.
+pub const MAX_IMPORTED_SIGNAL_ROWS: u64 = 20_000_000;
 /// Hooks in a workspace.
 pub const MAX_HOOKS_PER_WORKSPACE: usize = 1_000;
 /// Integrations in a workspace.

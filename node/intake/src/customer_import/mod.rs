@@ -41,11 +41,31 @@ const MAX_OPT_OUTS_PER_CUSTOMER: usize = 256;
 /// A customer's position in the request, their record's key, and their row.
 type KeyedRow = (usize, CustomerKey, v1::ImportedCustomer);
 
+/// What a request's signals say about where they come from.
+#[derive(Clone, Copy)]
+struct SignalOrigin<'a> {
+    uploader: &'a str,
+    started: i64,
+    signal_id: &'a (dyn Fn(usize) -> String + Sync),
+}
+
 impl ImportService {
     pub(crate) async fn import(
         &self,
         call: CallContext,
+        request: v1::ImportCustomersRequest,
+    ) -> Result<v1::ImportCustomersResponse, Status> {
+        #[expect(clippy::disallowed_methods, reason = "simulations do not run the API")]
+        let request_id: u64 = rand::random();
+        self.import_with_ids(call, request, &|index| format!("{request_id:x}-{index}")).await
+    }
+
+    /// Like [`ImportService::import`], where `signal_id` names the signal of each row by its index.
+    pub(crate) async fn import_with_ids(
+        &self,
+        call: CallContext,
         mut request: v1::ImportCustomersRequest,
+        signal_id: &(dyn Fn(usize) -> String + Sync),
     ) -> Result<v1::ImportCustomersResponse, Status> {
         let space = validate_workspace(&request.workspace)?;
         let rows = &request.customers;
@@ -93,7 +113,8 @@ impl ImportService {
 
             address_rejected_rows_by_key(rows, &keys, &results);
             let uploader = evidence::uploader_name(&self.api, &call);
-            self.send_signals(sending_call, space, &uploader, started, rows, &mut results).await?;
+            let origin = SignalOrigin { uploader: &uploader, started, signal_id };
+            self.send_signals(sending_call, space, origin, rows, &mut results).await?;
         }
         Ok(v1::ImportCustomersResponse { results })
     }
@@ -249,8 +270,7 @@ impl ImportService {
         &self,
         call: CallContext,
         space: &str,
-        uploader: &str,
-        started: i64,
+        origin: SignalOrigin<'_>,
         rows: &[v1::ImportedCustomer],
         results: &mut [v1::ImportResult],
     ) -> Result<(), Status> {
@@ -258,15 +278,13 @@ impl ImportService {
 
         let mut signals = Vec::new();
         let mut sent = Vec::new();
-        #[expect(clippy::disallowed_methods, reason = "simulations do not run the API")]
-        let request_id: u64 = rand::random();
-        for (row, result) in rows.iter().zip(results) {
+        for (index, (row, result)) in rows.iter().zip(results).enumerate() {
             if result.unsubscribed || result.status() != ImportStatus::Rejected {
-                let id = format!("{request_id:x}-{}", sent.len());
+                let id = (origin.signal_id)(index);
                 let listed = assess::listed_answers(row);
-                let mut signal = assess::import_signal(&id, uploader, row, result, listed)
+                let mut signal = assess::import_signal(&id, origin.uploader, row, result, listed)
                     .map_err(Status::internal)?;
-                signal.unless_erased_since = Some(started);
+                signal.unless_erased_since = Some(origin.started);
                 signals.push(signal);
                 sent.push(result);
             }

@@ -16,6 +16,8 @@ pub(crate) mod status;
 pub(crate) mod usage;
 mod why;
 
+pub use read::ListContext;
+
 pub(crate) use definitions::put as put_definition;
 pub use lookup::revision_of;
 pub(crate) use lookup::{audience_index, not_found};

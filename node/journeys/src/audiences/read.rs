@@ -24,6 +24,99 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tonic::Status;
 
+/// What a workspace knows that affects how a list of people is read.
+pub struct ListContext {
+    /// The names that proposed columns follow.
+    pub hints: ColumnHints,
+    channels: AudienceChannels,
+    topics: BTreeMap<String, String>,
+    sources: Vec<v1::ImportSource>,
+    time_fields: Vec<String>,
+}
+
+impl ListContext {
+    /// `journey` may be empty. `signal` is the type to send to the people in it, or empty to enrol
+    /// them.
+    ///
+    /// # Errors
+    /// The journey has no live version.
+    pub async fn load(
+        api: &ApiContext,
+        space: &str,
+        purpose: v1::ListPurpose,
+        journey: &str,
+        signal: &str,
+    ) -> Result<ListContext, Status> {
+        let journey = match journey {
+            "" => None,
+            name => Some(super::live_version(api, space, name)?.1),
+        };
+        let signal = match signal {
+            "" => RecipientListSignal::Entry,
+            kind => RecipientListSignal::ToEnrolled(kind),
+        };
+
+        let is_import = purpose == v1::ListPurpose::Import;
+        let hints = if is_import {
+            import_hints(api, space).await
+        } else {
+            sync::pull_if_stale(&api.membership).await;
+            column_hints(api.shards.signal_types.types(space), journey.as_deref(), signal)
+        };
+
+        let channels =
+            journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
+        let time_fields = journey.as_ref().map(|journey| signal.time_fields(journey));
+        Ok(ListContext {
+            hints,
+            channels: channels.unwrap_or_default(),
+            topics: importable_topics(api, space),
+            sources: if is_import { import_sources(api, space) } else { Vec::new() },
+            time_fields: time_fields.unwrap_or_default(),
+        })
+    }
+
+    /// Completes the options that the user has given.
+    pub fn add_to(&self, options: &mut ListOptions) {
+        options.channels = self.channels;
+        options.topics.clone_from(&self.topics);
+        options.sources.clone_from(&self.sources);
+    }
+
+    /// The columns that the user has chosen, or else a proposal.
+    ///
+    /// # Errors
+    /// The file has a different number of columns.
+    pub fn choose_columns(
+        &self,
+        file: &AudienceFile,
+        chosen: Vec<v1::AudienceColumn>,
+    ) -> Result<Vec<v1::AudienceColumn>, String> {
+        if chosen.is_empty() { Ok(file.propose(&self.hints)) } else { file.describe(chosen) }
+    }
+
+    /// How a file is read with these columns, without its rows.
+    pub fn describe(
+        &self,
+        file: &AudienceFile,
+        columns: &[v1::AudienceColumn],
+    ) -> v1::ReadAudienceResponse {
+        v1::ReadAudienceResponse {
+            columns: columns.to_vec(),
+            topics: self.topics.clone(),
+            total: file.row_count() as u32,
+            notes: file.notes(columns, &self.hints),
+            consent_columns: file.consent_columns(),
+            lacks_consent_column: file.lacks_consent_column(),
+            sources: self.sources.clone(),
+            id_questions: file.id_questions(&self.hints),
+            journey_fields: self.hints.data.keys().cloned().collect(),
+            time_fields: self.time_fields.clone(),
+            ..v1::ReadAudienceResponse::default()
+        }
+    }
+}
+
 pub(super) async fn read(
     api: &ApiContext,
     call: &CallContext,
@@ -35,28 +128,8 @@ pub(super) async fn read(
         return Err(errors::invalid_field("file", text));
     }
 
-    let journey = match request.journey.as_str() {
-        "" => None,
-        name => Some(super::live_version(api, space, name)?.1),
-    };
-    let signal = match request.signal.as_str() {
-        "" => RecipientListSignal::Entry,
-        kind => RecipientListSignal::ToEnrolled(kind),
-    };
-    let time_fields =
-        journey.as_ref().map(|journey| signal.time_fields(journey)).unwrap_or_default();
-    let hints = if request.purpose() == v1::ListPurpose::Import {
-        import_hints(api, space).await
-    } else {
-        sync::pull_if_stale(&api.membership).await;
-        column_hints(api.shards.signal_types.types(space), journey.as_deref(), signal)
-    };
-    let channels =
-        journey.as_ref().map(|journey| super::channels::used_by_journey(api, space, journey));
-
-    let topics = importable_topics(api, space);
-    let is_import = request.purpose() == v1::ListPurpose::Import;
-    let sources = if is_import { import_sources(api, space) } else { Vec::new() };
+    let context =
+        ListContext::load(api, space, request.purpose(), &request.journey, &request.signal).await?;
 
     let turn = tokio::time::timeout_at(call.until, api.trials.clone().acquire_owned()).await;
     let Ok(Ok(turn)) = turn else {
@@ -66,54 +139,36 @@ pub(super) async fn read(
     let until = call.for_upload().until.into_std();
     let page = run_blocking_read(move || {
         let _turn = turn;
-        let read = || read_page(request, &hints, channels.unwrap_or_default(), topics, sources);
+        let read = || read_page(request, &context);
         read_until(until, read).map_err(|timeout| Status::deadline_exceeded(timeout.to_string()))?
     });
-    Ok(v1::ReadAudienceResponse { time_fields, ..page.await? })
+    page.await
 }
 
 fn read_page(
     request: v1::ReadAudienceRequest,
-    hints: &ColumnHints,
-    channels: AudienceChannels,
-    topics: BTreeMap<String, String>,
-    sources: Vec<v1::ImportSource>,
+    context: &ListContext,
 ) -> Result<v1::ReadAudienceResponse, Status> {
     let answers = ConsentAnswers::parse(&request.consent)
         .map_err(|why| errors::invalid_field("consent", why))?;
     let mut options = ListOptions::default();
     options.purpose = request.purpose();
     options.consent = answers;
-    options.channels = channels;
     options.name = request.file_name;
     options.encoding = request.encoding;
     options.sheet = Some(request.sheet).filter(|sheet| !sheet.is_empty());
     options.headings = request.headings;
     options.tags = request.tags;
-    options.topics.clone_from(&topics);
     options.propose_lists_and_topics = request.propose_lists_and_topics;
     options.propose_personal_details = request.propose_personal_details;
-    options.sources.clone_from(&sources);
+    context.add_to(&mut options);
     let mut file = AudienceFile::from_upload(request.file, options).map_err(file_error_status)?;
 
-    let columns = if request.columns.is_empty() {
-        file.propose(hints)
-    } else {
-        file.describe(request.columns).map_err(|why| errors::invalid_field("columns", why))?
-    };
+    let columns = context
+        .choose_columns(&file, request.columns)
+        .map_err(|why| errors::invalid_field("columns", why))?;
     file.read_topics(&columns).map_err(|why| errors::invalid_field("file", why))?;
-
-    let mut response = v1::ReadAudienceResponse {
-        topics: topics.into_iter().collect(),
-        total: file.row_count() as u32,
-        notes: file.notes(&columns, hints),
-        consent_columns: file.consent_columns(),
-        lacks_consent_column: file.lacks_consent_column(),
-        sources,
-        id_questions: file.id_questions(hints),
-        journey_fields: hints.data.keys().cloned().collect(),
-        ..v1::ReadAudienceResponse::default()
-    };
+    let mut response = context.describe(&file, &columns);
 
     let mut bytes = 0;
     let mut index = 0;
@@ -128,7 +183,6 @@ fn read_page(
         index += 1;
     });
     response.problem = read.err().unwrap_or_default();
-    response.columns = columns;
     Ok(response)
 }
 

@@ -1,0 +1,187 @@
+//! Uploaded files as the source of an import.
+//!
+//! Each kind has a module that reads the files with `formats`, a [page](pages) at a time, passes the
+//! rows to the feature that applies them, and adds up the results. Reading a whole file is slow, so
+//! the source keeps what a preview has found for the review and the run.
+
+mod customers;
+mod enrolment;
+mod list;
+mod pages;
+mod problem;
+mod signals;
+mod suppressions;
+
+use super::context::Context;
+use super::source::{Checkpoint, Source};
+use parking_lot::Mutex;
+use problem::Problem;
+use sojourn_engine::access::Permission;
+use sojourn_formats::{NamedFile, RejectedRows};
+use sojourn_node_runtime::dispatch::RpcFuture;
+use sojourn_node_runtime::errors;
+use sojourn_proto::v1::import_options::Kind;
+use sojourn_proto::v1::{ImportOptions, ImportReading, ImportRowProblem, ImportSummary};
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{self, BufWriter, Write as _};
+use std::path::Path;
+use tonic::Status;
+
+/// The files of one import.
+pub(crate) struct FileSource {
+    files: Vec<NamedFile>,
+    list: Mutex<Option<list::SurveyedList>>,
+    signals: Mutex<Option<signals::CachedPlan>>,
+}
+
+/// The permissions that an import needs before it starts.
+pub(crate) fn permissions(options: &ImportOptions) -> Vec<Permission> {
+    match options.kind {
+        Some(Kind::Customers(_) | Kind::Enrolment(_)) | None => {
+            vec![Permission::ExecutionsRead, Permission::ExecutionsAct, Permission::SignalsSend]
+        }
+        Some(Kind::Suppressions(_)) => vec![Permission::ExecutionsAct],
+        Some(Kind::EventLog(_)) => vec![Permission::PathsPublish, Permission::SignalsSend],
+        Some(Kind::Signals(_)) => vec![Permission::SignalsSend],
+    }
+}
+
+fn kind_of(options: &ImportOptions) -> Result<&Kind, Status> {
+    let kind = options.kind.as_ref();
+    kind.ok_or_else(|| errors::invalid_field("options", "it does not say what the files hold"))
+}
+
+fn non_empty(text: &str) -> Option<String> {
+    Some(text.to_owned()).filter(|text| !text.is_empty())
+}
+
+impl FileSource {
+    pub fn new(mut files: Vec<NamedFile>) -> FileSource {
+        // Readers know files by their names. A folder in front changes neither formats nor row IDs.
+        let mut names = HashSet::new();
+        for (number, file) in (1_u32..).zip(&mut files) {
+            while !names.insert(file.name.clone()) {
+                let name = file.name.strip_prefix("/").unwrap_or(&file.name);
+                file.name = Path::new(&format!("file {number}")).join(name);
+            }
+        }
+        FileSource { files, list: Mutex::default(), signals: Mutex::default() }
+    }
+
+    fn only_file(&self) -> Result<&NamedFile, Problem> {
+        match &self.files[..] {
+            [file] => Ok(file),
+            files => {
+                Err(Problem::in_options(format!("expected one file, but found {}", files.len())))
+            }
+        }
+    }
+
+    /// Adds what the user needs to choose a sheet and an encoding.
+    async fn add_file_choices(
+        &self,
+        cx: &Context,
+        reading: &mut ImportReading,
+        sheet: &str,
+        encoding: &str,
+    ) -> Result<(), Status> {
+        let Ok(file) = self.only_file().cloned() else {
+            return Ok(());
+        };
+        let sheet = non_empty(sheet);
+        let needs_sample = reading.needs_encoding || !encoding.is_empty();
+
+        let choices = pages::read_blocking(cx, move || {
+            let sample = needs_sample.then(|| file.encoding_sample(sheet.as_deref()));
+            (file.sheets(), sample.unwrap_or_default())
+        });
+        (reading.sheets, reading.encoding_sample) = choices.await?;
+        Ok(())
+    }
+
+    async fn read_kind(&self, cx: &Context, kind: &Kind) -> Result<ImportReading, Status> {
+        let (mut reading, sheet, encoding) = match kind {
+            Kind::Customers(options) => {
+                let reading = self.read_list(cx, &list::ListRequest::customers(options)).await?;
+                (reading, options.sheet.clone(), options.encoding.clone())
+            }
+            Kind::Enrolment(options) => {
+                let request = list::ListRequest::enrolment(options);
+                let reading = self.read_list(cx, &request).await?;
+                (reading, request.options.sheet, request.options.encoding)
+            }
+            Kind::Suppressions(options) => {
+                let reading = self.read_suppressions(cx, options).await?;
+                (reading, options.sheet.clone(), options.encoding.clone())
+            }
+            Kind::EventLog(_) => {
+                let reading = self.read_signals(cx, kind).await?;
+                let used = reading.event_log.as_ref().and_then(|log| log.mapping.clone());
+                let used = used.unwrap_or_default();
+                (reading, used.sheet, used.encoding)
+            }
+            Kind::Signals(_) => return self.read_signals(cx, kind).await,
+        };
+
+        self.add_file_choices(cx, &mut reading, &sheet, &encoding).await?;
+        Ok(reading)
+    }
+}
+
+impl Source for FileSource {
+    fn read<'a>(
+        &'a self,
+        cx: &'a Context,
+        options: &'a ImportOptions,
+    ) -> RpcFuture<'a, ImportReading> {
+        Box::pin(async move { self.read_kind(cx, kind_of(options)?).await })
+    }
+
+    fn run<'a>(
+        &'a self,
+        cx: &'a Context,
+        options: &'a ImportOptions,
+        dry_run: bool,
+        from: Checkpoint,
+    ) -> RpcFuture<'a, ImportSummary> {
+        Box::pin(async move {
+            match kind_of(options)? {
+                Kind::Customers(options) => self.import_customers(cx, options, dry_run, from).await,
+                Kind::Enrolment(options) => self.enrol(cx, options, dry_run, from).await,
+                Kind::Suppressions(options) => {
+                    self.import_suppressions(cx, options, dry_run, from).await
+                }
+                kind @ (Kind::EventLog(_) | Kind::Signals(_)) => {
+                    self.import_signals(cx, kind, dry_run, from).await
+                }
+            }
+        })
+    }
+
+    fn write_rejected(
+        &self,
+        options: &ImportOptions,
+        file: u32,
+        problems: &mut dyn Iterator<Item = ImportRowProblem>,
+        out: File,
+    ) -> io::Result<()> {
+        let file = self.files.get(file as usize).ok_or(io::ErrorKind::NotFound)?;
+        let mut out = BufWriter::new(out);
+        let rejected = RejectedRows::new(problems, &mut out);
+
+        match kind_of(options).map_err(io::Error::other)? {
+            Kind::Customers(options) => {
+                self.write_rejected_people(file, &list::ListRequest::customers(options), rejected)?;
+            }
+            Kind::Enrolment(options) => {
+                self.write_rejected_people(file, &list::ListRequest::enrolment(options), rejected)?;
+            }
+            Kind::Suppressions(options) => {
+                suppressions::open(file, options)?.write_rejected(rejected)?;
+            }
+            Kind::EventLog(_) | Kind::Signals(_) => self.write_rejected_signals(file, rejected)?,
+        }
+        out.flush()
+    }
+}

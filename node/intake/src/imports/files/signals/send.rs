@@ -1,0 +1,127 @@
+//! Sends signals until each has a result, keeping every person's signals in order.
+
+use super::super::list::wait_or_fail;
+use crate::imports::context::{Context, is_transient};
+use crate::limits::{MAX_BATCH_BYTES, MAX_BATCH_SIGNALS};
+use prost::Message as _;
+use sojourn_node_runtime::errors::{item_error, with_reason};
+use sojourn_node_runtime::signals::send_batch;
+use sojourn_proto::v1;
+use sojourn_proto::v1::item_result::Result as Item;
+use sojourn_types::{Error, Receipt};
+use std::collections::HashMap;
+use tonic::{Code, Status};
+
+/// A signal's receipt, or why it was refused.
+pub(super) type Outcome = Result<Receipt, Error>;
+
+/// Sends signals, each with a hash of its person. A round has at most one signal for each person,
+/// so that a retry cannot reorder them.
+///
+/// With `is_strict`, the round with the first refusal is the last, and the signals of later rounds
+/// have no outcome.
+pub(super) async fn in_rounds(
+    cx: &Context,
+    signals: &[(u64, &v1::Signal)],
+    is_strict: bool,
+) -> Result<Vec<Option<Outcome>>, Status> {
+    let mut outcomes = vec![None; signals.len()];
+    for round in rounds(signals.iter().map(|(person, _)| *person)) {
+        let sent = Vec::from_iter(round.iter().map(|at| signals[*at].1));
+        let results = in_any_order(cx, &sent).await?;
+
+        let has_refusal = results.iter().any(Result::is_err);
+        for (at, outcome) in round.into_iter().zip(results) {
+            outcomes[at] = Some(outcome);
+        }
+        if is_strict && has_refusal {
+            break;
+        }
+    }
+    Ok(outcomes)
+}
+
+/// The positions of every person's first signal, then of their second, and so on.
+fn rounds(people: impl Iterator<Item = u64>) -> Vec<Vec<usize>> {
+    let mut rounds: Vec<Vec<usize>> = Vec::new();
+    let mut counts: HashMap<u64, usize> = HashMap::new();
+    for (at, person) in people.enumerate() {
+        let round = counts.entry(person).or_default();
+        if *round == rounds.len() {
+            rounds.push(Vec::new());
+        }
+        rounds[*round].push(at);
+        *round += 1;
+    }
+    rounds
+}
+
+/// Sends signals that do not depend on each other, and returns their outcomes in the same order.
+pub(super) async fn in_any_order(
+    cx: &Context,
+    signals: &[&v1::Signal],
+) -> Result<Vec<Outcome>, Status> {
+    let mut outcomes = Vec::with_capacity(signals.len());
+    while outcomes.len() < signals.len() {
+        let rest = &signals[outcomes.len()..];
+        let mut bytes = 0;
+        let fits = |signal: &&&v1::Signal| {
+            bytes += signal.encoded_len();
+            bytes <= MAX_BATCH_BYTES / 2
+        };
+        let count = rest.iter().take(MAX_BATCH_SIGNALS).take_while(fits).count().max(1);
+        outcomes.extend(send_until_decided(cx, &rest[..count]).await?);
+    }
+    Ok(outcomes)
+}
+
+async fn send_until_decided(cx: &Context, signals: &[&v1::Signal]) -> Result<Vec<Outcome>, Status> {
+    let mut outcomes = vec![None; signals.len()];
+    let mut waiting = Vec::from_iter(0..signals.len());
+
+    while !waiting.is_empty() {
+        let request = v1::SendBatchRequest {
+            workspace: cx.workspace().to_owned(),
+            signals: waiting.iter().map(|at| signals[*at].clone()).collect(),
+        };
+        let results = match send_batch(cx.api(), cx.call()?, request).await {
+            Ok(response) => response.results,
+            // Only a batch of one signal can be too large.
+            Err(error) => return Ok(vec![Err(Error::of_item(&item_error(&error))); signals.len()]),
+        };
+
+        let mut passing_error = None;
+        for (at, item) in waiting.iter().zip(results) {
+            match item.result {
+                Some(Item::Receipt(receipt)) => outcomes[*at] = Some(Ok(Receipt::of_wire(receipt))),
+                Some(Item::Error(error)) => match Code::from(error.code) {
+                    code @ (Code::PermissionDenied | Code::Unauthenticated) => {
+                        return Err(with_reason(code, &error.cause, error.message));
+                    }
+                    code if is_transient(code) => {
+                        passing_error = Some(Status::new(code, error.message))
+                    }
+                    _ => outcomes[*at] = Some(Err(Error::of_item(&error))),
+                },
+                None => passing_error = Some(Status::unavailable("the outcome is unknown")),
+            }
+        }
+
+        waiting.retain(|at| outcomes[*at].is_none());
+        if let Some(error) = passing_error {
+            wait_or_fail(cx, error).await?;
+        }
+    }
+    Ok(outcomes.into_iter().flatten().collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_round_has_one_signal_for_each_person_in_their_order() {
+        let people = [7, 7, 8, 9, 8, 7];
+        assert_eq!(rounds(people.into_iter()), [vec![0, 2, 3], vec![1, 4], vec![5]]);
+    }
+}

@@ -1,0 +1,145 @@
+//! Adds the addresses in a file to the suppression list.
+
+use super::pages::{Pages, read_blocking};
+use super::problem::Problem;
+use super::{FileSource, non_empty};
+use crate::imports::context::Context;
+use crate::imports::source::Checkpoint;
+use crate::limits::MAX_SUPPRESSIONS_PER_REQUEST;
+use sojourn_engine::catalog::consent::mark_as_imported;
+use sojourn_formats::{
+    ConsentAnswers, NamedFile, SuppressionBatch, SuppressionFile, SuppressionOptions,
+};
+use sojourn_proto::rpc;
+use sojourn_proto::v1::import_summary::Kind;
+use sojourn_proto::v1::{self, ImportReading, ImportRowProblem, ImportSummary};
+use tonic::Status;
+
+pub(super) fn open(
+    file: &NamedFile,
+    given: &v1::SuppressionImportOptions,
+) -> Result<SuppressionFile, Problem> {
+    let mut options = SuppressionOptions::default();
+    options.column.clone_from(&given.column);
+    options.reason = given.reason();
+    options.encoding.clone_from(&given.encoding);
+    options.sheet = non_empty(&given.sheet);
+    options.consent = ConsentAnswers::parse(&given.consent).map_err(Problem::in_options)?;
+    Ok(SuppressionFile::from_stored(file, &options)?)
+}
+
+impl FileSource {
+    async fn open_suppressions(
+        &self,
+        cx: &Context,
+        options: &v1::SuppressionImportOptions,
+    ) -> Result<Result<SuppressionFile, Problem>, Status> {
+        let stored = self.only_file().cloned();
+        let options = options.clone();
+        read_blocking(cx, move || open(&stored?, &options)).await
+    }
+
+    pub(super) async fn read_suppressions(
+        &self,
+        cx: &Context,
+        options: &v1::SuppressionImportOptions,
+    ) -> Result<ImportReading, Status> {
+        Ok(match self.open_suppressions(cx, options).await? {
+            Ok(file) => ImportReading {
+                problem: file.check_consent().err().unwrap_or_default(),
+                notes: file.notes(),
+                consent_columns: file.consent_columns(),
+                ..ImportReading::default()
+            },
+            Err(problem) => problem.into(),
+        })
+    }
+
+    pub(super) async fn import_suppressions(
+        &self,
+        cx: &Context,
+        options: &v1::SuppressionImportOptions,
+        dry_run: bool,
+        from: Checkpoint,
+    ) -> Result<ImportSummary, Status> {
+        let mut file = self.open_suppressions(cx, options).await??;
+        file.check_consent().map_err(Problem::in_options)?;
+        if file.has_topics() {
+            let workspace = cx.workspace().to_owned();
+            let request = v1::GetTopicsRequest { workspace, ..Default::default() };
+            let topics = cx.rpc(rpc::suppressions::GetTopics, request).await?.topics;
+            file.set_topics(topics.into_iter().map(|choice| choice.topic));
+        }
+
+        let Checkpoint { mut position, mut summary } = from;
+        let mut counts = match summary.kind {
+            Some(Kind::Suppressions(counts)) => counts,
+            _ => v1::SuppressionImportSummary::default(),
+        };
+        summary.kind = Some(Kind::Suppressions(counts));
+
+        cx.begin(file.row_count()).await?;
+        let mut pages = Pages::read(cx, move |emit| {
+            let notes_in_reading = file.notes().len();
+            while let Some(batch) =
+                file.next_batch(MAX_SUPPRESSIONS_PER_REQUEST).map_err(Problem::in_file)?
+            {
+                emit((batch, file.finished_rows()))?;
+            }
+            Ok(file.notes().split_off(notes_in_reading))
+        });
+
+        let resumed_after = position.rows;
+        while let Some((batch, finished_rows)) = pages.next().await {
+            if resumed_after > 0 && finished_rows <= resumed_after {
+                continue;
+            }
+
+            let problems = add_batch(cx, batch, &options.actor, dry_run, &mut counts).await?;
+            position.rows = finished_rows;
+            summary.rejected += problems.len() as u64;
+            summary.kind = Some(Kind::Suppressions(counts));
+            cx.advance(position, &summary, problems).await?;
+        }
+
+        summary.notes = pages.finish().await??;
+        Ok(summary)
+    }
+}
+
+/// Adds a batch's entries, and returns its rejected rows.
+async fn add_batch(
+    cx: &Context,
+    batch: SuppressionBatch,
+    actor: &str,
+    dry_run: bool,
+    counts: &mut v1::SuppressionImportSummary,
+) -> Result<Vec<ImportRowProblem>, Status> {
+    let mut rejected = batch.rejected;
+    let (lines, mut suppressions): (Vec<u64>, Vec<v1::Suppression>) =
+        batch.entries.into_iter().unzip();
+
+    if dry_run {
+        let catalog = cx.api().catalog.state();
+        for (line, entry) in lines.into_iter().zip(suppressions) {
+            match catalog.normalize_for_suppression(cx.workspace(), &entry.address) {
+                Ok(_) => counts.added += 1,
+                Err(why) => rejected.push((line, why.to_string())),
+            }
+        }
+    } else {
+        suppressions.iter_mut().for_each(mark_as_imported);
+        let workspace = cx.workspace().to_owned();
+        let request = v1::AddSuppressionsRequest { workspace, suppressions, actor: actor.into() };
+        let response = cx.rpc(rpc::suppressions::Add, request).await?;
+        counts.added += u64::from(response.added);
+        counts.existing += u64::from(response.existing);
+
+        let line = |position: u64| lines.get(position as usize).copied().unwrap_or_default();
+        rejected.extend(response.rejected.into_iter().map(|one| (line(one.position), one.error)));
+    }
+
+    rejected.sort();
+    let problem = |(line, reason)| ImportRowProblem { line, reason, ..ImportRowProblem::default() };
+    Ok(rejected.into_iter().map(problem).collect())
+}
