@@ -3,6 +3,7 @@
 mod catching_up;
 mod cloudevents;
 mod event_times;
+mod file_import;
 mod followed_records;
 mod generated_clients;
 mod history_import;

@@ -1,7 +1,7 @@
 //! `customer`: finding customers, and their attributes and consent.
 
 mod accounts;
-mod columns;
+pub(crate) mod columns;
 mod consent;
 mod create;
 mod downloads;

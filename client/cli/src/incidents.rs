@@ -1,12 +1,11 @@
 //! Counts the incidents caused by imported signals, by cause.
 
 use super::{Output, show};
-use futures_util::StreamExt as _;
+use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
 use sojourn_proto::v1;
-use sojourn_sdk::{Client, Receipt};
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use sojourn_sdk::{Client, Error};
+use std::collections::{BTreeMap, HashSet};
 
 /// The maximum number of distinct causes to track. Further ones are only counted.
 const MAX_CAUSES_TRACKED: usize = 1_000;
@@ -60,64 +59,59 @@ impl IncidentCounts {
     }
 }
 
-/// The executions that an import's signals affected.
-#[derive(Debug, Default)]
-pub(super) struct AffectedExecutions {
-    journeys: BTreeSet<String>,
-    executions: HashSet<u64>,
-}
+/// The incidents that executions had before an import.
+pub(super) struct KnownIncidents(HashSet<(String, String, String)>);
 
-fn hash_execution_id(execution: &str) -> u64 {
-    let mut hash = DefaultHasher::new();
-    execution.hash(&mut hash);
-    hash.finish()
-}
-
-impl AffectedExecutions {
-    pub fn add_from_receipt(&mut self, receipt: &Receipt) {
-        for part in receipt.parts.iter().filter(|part| !part.execution.is_empty()) {
-            if !self.journeys.contains(&part.journey) {
-                self.journeys.insert(part.journey.clone());
-            }
-            self.executions.insert(hash_execution_id(&part.execution));
-        }
+impl KnownIncidents {
+    /// Without the permission to list executions, none is known.
+    pub async fn fetch(client: &Client) -> KnownIncidents {
+        let found = fetch_incidents(client, &[]).await.unwrap_or_default();
+        let keys =
+            found.into_iter().map(|(id, _, incident)| (id, incident.place, incident.message));
+        KnownIncidents(keys.collect())
     }
 
-    /// The incidents that these executions have now.
-    pub async fn fetch_incidents(&self, client: &Client, output: &mut Output) -> IncidentCounts {
+    /// The incidents that have arisen in these journeys since.
+    pub async fn fetch_new(
+        &self,
+        client: &Client,
+        journeys: &[String],
+        output: &mut Output,
+    ) -> IncidentCounts {
         let mut incidents = IncidentCounts::default();
-        if self.executions.is_empty() {
+        if journeys.is_empty() {
             return incidents;
         }
 
-        let filter = v1::ExecutionFilter {
-            journeys: self.journeys.iter().cloned().collect(),
-            incident: Some(true),
-            ..Default::default()
-        };
-        let request = v1::ListExecutionsRequest {
-            filter: Some(filter),
-            page_size: 1_000,
-            ..Default::default()
-        };
-
-        let mut found = std::pin::pin!(client.list_by(request).take(MAX_EXECUTIONS_FETCHED));
-        while let Some(execution) = found.next().await {
-            match execution {
-                Ok(execution) if self.executions.contains(&hash_execution_id(&execution.id)) => {
-                    if let Some(incident) = execution.incident {
-                        incidents.add(&execution.journey, &incident.place, &incident.message);
-                    }
-                }
-                Ok(_) => {}
-                Err(e) => {
-                    output.talk(format_args!("note: could not check for incidents: {e}"));
-                    break;
-                }
+        let found = fetch_incidents(client, journeys).await.unwrap_or_else(|error| {
+            output.talk(format_args!("note: could not check for incidents: {error}"));
+            Vec::new()
+        });
+        for (id, journey, v1::IncidentInfo { place, message, .. }) in found {
+            if !self.0.contains(&(id, place.clone(), message.clone())) {
+                incidents.add(&journey, &place, &message);
             }
         }
         incidents
     }
+}
+
+/// The ID, journey and incident of each execution that has one. No `journeys` means all.
+async fn fetch_incidents(
+    client: &Client,
+    journeys: &[String],
+) -> Result<Vec<(String, String, v1::IncidentInfo)>, Error> {
+    let filter = v1::ExecutionFilter {
+        journeys: journeys.to_vec(),
+        incident: Some(true),
+        ..Default::default()
+    };
+    let request =
+        v1::ListExecutionsRequest { filter: Some(filter), page_size: 1_000, ..Default::default() };
+
+    let executions = client.list_by(request).take(MAX_EXECUTIONS_FETCHED);
+    let incident = |one: v1::Execution| (one.id, one.journey, one.incident.unwrap_or_default());
+    executions.map_ok(incident).try_collect().await
 }
 
 #[cfg(test)]

@@ -166,6 +166,12 @@ pub enum Command {
     /// `sojourn docs customers/batches`.
     #[command(subcommand)]
     Batch(batch::BatchCommand),
+    /// Watch and cancel imports, and fetch their rejected rows
+    ///
+    /// `customer import`, `customer enrol`, `signal import` and `suppression import` each start
+    /// one on the server. See `sojourn docs reference/import-jobs`.
+    #[command(subcommand)]
+    Import(import::ImportCommand),
     /// Find and inspect customers
     #[command(subcommand)]
     Customer(customer::CustomerCommand),
@@ -333,9 +339,16 @@ pub async fn run(
     output: &mut Output,
 ) -> Exit {
     output.set_json(global.json);
-    // These commands handle Ctrl-C themselves, to report their progress.
-    let own_interrupt =
-        matches!(&command, Command::Signal(signal::SignalCommand::Import(_)) | Command::Apply(_));
+    // These commands handle Ctrl-C themselves, to cancel their work or report its progress.
+    let own_interrupt = matches!(
+        &command,
+        Command::Apply(_)
+            | Command::Customer(
+                customer::CustomerCommand::Import(_) | customer::CustomerCommand::Enrol(_)
+            )
+            | Command::Signal(signal::SignalCommand::Import(_))
+            | Command::Suppression(suppression::SuppressionCommand::Import(_))
+    );
     let work = dispatch_boxed(command, global, root, output);
     let done = if own_interrupt {
         work.await
@@ -383,6 +396,7 @@ async fn dispatch(
         Command::Signal(command) => signal::run(command, global, output).await,
         Command::Execution(command) => execution::run(command, global, output).await,
         Command::Batch(command) => batch::run(command, global, output).await,
+        Command::Import(command) => import::run(command, global, output).await,
         Command::Cluster(command) => cluster::run(command, global, output).await,
         Command::Path(command) => path::run(command, global, output).await,
         Command::Export(args) => export::run(args, global, output).await,

@@ -1,6 +1,6 @@
 //! The mapping flags that `signal import` and `simulate` share.
 
-use super::exit::CliError;
+use super::exit::{CliError, Exit};
 use sojourn_formats::{
     ConsentAnswers, DateOrder, Format, ImportConsentReader, Mapping, ReadSettings,
 };
@@ -37,11 +37,13 @@ impl ConsentArgs {
     }
 }
 
+// Each flag is serialised under its key in a mapping file.
 /// Flags that map columns to the fields of a signal.
-#[derive(Clone, Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args, serde::Serialize)]
 pub struct MappingArgs {
     /// Read the mapping from a TOML file; flags override it
     #[arg(long, value_name = "FILE", help_heading = HELP_HEADING)]
+    #[serde(skip)]
     map: Option<PathBuf>,
     /// File format [default: detected from the name and content]
     #[arg(long, help_heading = HELP_HEADING)]
@@ -74,6 +76,7 @@ pub struct MappingArgs {
     source: Option<String>,
     /// Column or JSON field with the signal type
     #[arg(long = "type", value_name = "COLUMN", help_heading = HELP_HEADING)]
+    #[serde(rename = "type")]
     kind: Option<String>,
     /// Prefix to add to each signal type
     #[arg(long, value_name = "TEXT", help_heading = HELP_HEADING)]
@@ -84,6 +87,7 @@ pub struct MappingArgs {
     /// Column with the date on which a stage was reached, instead of --type and --time; repeat it
     /// for each stage, or use a pattern such as 'Date entered *'
     #[arg(long, value_name = "[ACTIVITY=]COLUMN", conflicts_with_all = ["kind", "type_const", "time"], help_heading = HELP_HEADING)]
+    #[serde(rename = "stage_columns")]
     stage_column: Vec<String>,
     /// Values that count as empty, such as 'NULL,(not set)'
     #[arg(long, value_name = "VALUE,…", value_delimiter = ',', help_heading = HELP_HEADING)]
@@ -116,7 +120,8 @@ pub struct MappingArgs {
     /// Text encoding, such as windows-1252 [default: UTF-8]
     #[arg(long, value_name = "NAME", help_heading = HELP_HEADING)]
     encoding: Option<String>,
-    /// Whether the day or the month comes first in dates such as 05/03/2026
+    /// Whether the day or the month comes first in dates such as 05/03/2026 [default for
+    /// `signal import` and `simulate`: detected]
     #[arg(long, value_name = "ORDER", help_heading = HELP_HEADING)]
     date_order: Option<DateOrder>,
     /// Whether the number columns of --data and --attributes use a decimal comma
@@ -129,11 +134,14 @@ pub struct MappingArgs {
         help_heading = HELP_HEADING
     )]
     decimal_comma: Option<bool>,
-    /// Read a table's data columns as numbers if they hold unambiguous amounts
+    /// Read a table's data columns as numbers if they hold unambiguous amounts, as `signal import`
+    /// and `simulate` do by default
     #[arg(long, help_heading = HELP_HEADING)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     detect_numbers: bool,
-    /// A column that --detect-numbers leaves as text (repeatable)
+    /// A column that stays text, even if it holds amounts (repeatable)
     #[arg(long, value_name = "COLUMN", help_heading = HELP_HEADING)]
+    #[serde(rename = "text_columns")]
     text_column: Vec<String>,
     /// Column with the order number; the rows of each order become one signal with a `total` and a
     /// list of `items`, even if they are not adjacent
@@ -162,88 +170,51 @@ impl MappingArgs {
 
     /// Returns the mapping file's settings, overridden by the flags.
     pub(super) fn settings(&self) -> Result<ReadSettings, CliError> {
-        let (mut file, mut settings) = match &self.map {
-            None => Default::default(),
-            Some(path) => {
-                let text = sojourn_formats::read_text(path).map_err(|e| {
-                    CliError::usage(format!("the mapping {} cannot be read: {e}", path.display()))
-                })?;
-                ReadSettings::parse_toml(&text).map_err(|e| {
-                    CliError::usage(format!("the mapping {} is not valid: {e}", path.display()))
-                })?
-            }
-        };
+        let invalid = |why| CliError::usage(format!("the mapping is not valid: {why}"));
+        let (file, mut settings) =
+            ReadSettings::parse_toml(&self.to_toml(&[])?).map_err(invalid)?;
+        settings.mapping = Mapping::from_file(file).map_err(invalid)?;
+        Ok(settings)
+    }
 
-        let over = |flag: &Option<String>, key: &mut Option<String>| {
-            if flag.is_some() {
-                key.clone_from(flag);
-            }
-        };
+    /// Returns the text of a mapping file with the flags and these answers about consent.
+    pub(super) fn to_toml(&self, consent: &[String]) -> Result<String, CliError> {
+        let mut mapping = self.read_mapping_file()?;
         if self.kind.is_some() {
-            file.type_const = None;
+            mapping.remove("type_const");
         }
         if self.type_const.is_some() {
-            file.r#type = None;
-            file.type_prefix = None;
-        }
-        if self.format.is_some() {
-            file.format = self.format;
+            mapping.remove("type");
+            mapping.remove("type_prefix");
         }
 
-        over(&self.id, &mut file.id);
-        over(&self.time, &mut file.time);
-        over(&self.time_of_day, &mut file.time_of_day);
-        over(&self.time_zone, &mut file.time_zone);
-        over(&self.source, &mut file.source);
-        over(&self.object_type, &mut file.object_type);
-        over(&self.kind, &mut file.r#type);
-        over(&self.type_prefix, &mut file.type_prefix);
-        over(&self.type_const, &mut file.type_const);
-        over(&self.separator, &mut file.separator);
-        over(&self.escape, &mut file.escape);
-        over(&self.encoding, &mut file.encoding);
+        let mut flags = toml::Table::try_from(self)
+            .map_err(|error| CliError::new(Exit::Bug, error.to_string()))?;
+        flags.insert("consent".to_owned(), consent.to_vec().into());
+        for (key, flag) in flags {
+            let is_additive = matches!(key.as_str(), "text_columns" | "consent");
+            match (mapping.get_mut(&key), flag) {
+                (_, toml::Value::Array(items)) if items.is_empty() => {}
+                (Some(toml::Value::Array(known)), toml::Value::Array(items)) if is_additive => {
+                    known.extend(items);
+                }
+                (_, flag) => drop(mapping.insert(key, flag)),
+            }
+        }
+        Ok(mapping.to_string())
+    }
 
-        if self.date_order.is_some() {
-            file.date_order = self.date_order;
-        }
-        if self.decimal_comma.is_some() {
-            file.decimal_comma = self.decimal_comma;
-        }
-        if !self.customer.is_empty() {
-            file.customer.clone_from(&self.customer);
-        }
-        if self.data.is_some() {
-            file.data.clone_from(&self.data);
-        }
-        if !self.data_json.is_empty() {
-            file.data_json.clone_from(&self.data_json);
-        }
-        if !self.attributes.is_empty() {
-            file.attributes.clone_from(&self.attributes);
-        }
+    fn read_mapping_file(&self) -> Result<toml::Table, CliError> {
+        let Some(path) = &self.map else {
+            return Ok(toml::Table::new());
+        };
+        let name = path.display();
+        let text = sojourn_formats::read_text(path)
+            .map_err(|why| CliError::usage(format!("the mapping {name} cannot be read: {why}")))?;
 
-        over(&self.sheet, &mut settings.sheet);
-        over(&self.gather, &mut settings.gather.order_number);
-        over(&self.order_total, &mut settings.gather.order_total);
-        over(&self.item_total, &mut settings.gather.item_total);
-        over(&self.item_price, &mut settings.gather.item_price);
-        over(&self.item_quantity, &mut settings.gather.item_quantity);
-        over(&self.account, &mut settings.membership.account);
-        over(&self.role, &mut settings.membership.role);
-        if !self.left.is_empty() {
-            settings.membership.left.clone_from(&self.left);
-        }
-        settings.detect_numbers |= self.detect_numbers;
-        settings.text_columns.extend_from_slice(&self.text_column);
-        if !self.stage_column.is_empty() {
-            settings.stage_columns.clone_from(&self.stage_column);
-        }
-        if !self.missing.is_empty() {
-            settings.missing.clone_from(&self.missing);
-        }
-
-        settings.mapping = Mapping::from_file(file)
-            .map_err(|e| CliError::usage(format!("the mapping is not valid: {e}")))?;
-        Ok(settings)
+        // Only the original text gives errors their line numbers.
+        let invalid = |why| CliError::usage(format!("the mapping {name} is not valid: {why}"));
+        ReadSettings::parse_toml(&text).map_err(invalid)?;
+        text.parse().map_err(|error: toml::de::Error| invalid(error.to_string()))
     }
 }

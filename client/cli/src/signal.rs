@@ -1,9 +1,11 @@
 //! `signal`: sends, imports and lists signals.
 
+pub(super) mod fates;
+mod import;
 pub(super) mod types;
 
 use super::exit::{CliError, Exit};
-use super::{GlobalOpts, Output, args, import, meaning, title, unmatched};
+use super::{GlobalOpts, Output, args, meaning, title, unmatched};
 use crate::period::TimeArg;
 use jiff::tz::TimeZone;
 use sojourn_sdk::{Error, Fate, Identifier, Outcome, Part, Receipt, Signal};

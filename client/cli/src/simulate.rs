@@ -227,6 +227,7 @@ fn read_rows(
     let mut without = 0;
 
     let mut mapping = mapping.clone();
+    mapping.detect_formats(&args.input);
     let consent = args.consent.check_consent_columns(&mut mapping, &args.input)?;
     mapping.survey(&args.input);
     for (file, path) in (0..).zip(&args.input) {

@@ -3,13 +3,17 @@
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
+use crate::import::job::{DEFAULT_PATIENCE, Job};
+use crate::import::upload::Upload;
 use crate::mapping::ConsentArgs;
 use crate::pager::Pager;
 use serde_json::json;
-use sojourn_formats::{SuppressionFile, SuppressionOptions};
 use sojourn_journey::customers::contact::unclear::UNCLEAR_ENTRY_TIME;
 use sojourn_paths::write::text_cell;
-use sojourn_proto::v1::{DownloadList, ListSuppressionsRequest, Suppression, SuppressionReason};
+use sojourn_proto::v1::{
+    DownloadList, ListSuppressionsRequest, Suppression, SuppressionImportOptions,
+    SuppressionReason, import_options, import_summary,
+};
 use sojourn_sdk::Client;
 use std::path::PathBuf;
 
@@ -159,7 +163,7 @@ pub(super) async fn run(
             let rows: Vec<_> = (1..).zip(entries).collect();
             let mut totals = AddedEntryTotals::new(output);
             for batch in rows.chunks(MAX_ENTRIES_PER_REQUEST) {
-                totals.add(&client, batch.to_vec(), Vec::new(), args.actor.name()).await?;
+                totals.add(&client, batch.to_vec(), args.actor.name()).await?;
             }
             Ok(totals.report("argument", output))
         }
@@ -192,40 +196,48 @@ pub(super) async fn run(
 }
 
 async fn import(client: &Client, args: ImportArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let path = args.file.display();
-    let unreadable = |why: String| CliError::failure(format!("{path}: {why}"));
-    let mut options = SuppressionOptions::default();
-    options.column = args.column.unwrap_or_default();
-    options.reason = args.reason.into();
-    options.encoding = args.encoding.unwrap_or_default();
-    options.sheet = args.sheet;
-    options.consent = args.consent.answers()?;
+    args.consent.answers()?;
+    let file = Upload::open(&args.file)?;
+    let kind = import_options::Kind::Suppressions(SuppressionImportOptions {
+        column: args.column.unwrap_or_default(),
+        reason: SuppressionReason::from(args.reason).into(),
+        consent: args.consent.consent,
+        encoding: args.encoding.unwrap_or_default(),
+        sheet: args.sheet.unwrap_or_default(),
+        actor: args.actor.name().to_owned(),
+    });
 
-    let mut file = SuppressionFile::open(&args.file, &options).map_err(unreadable)?;
-    file.check_consent()
-        .map_err(|why| CliError::usage(format!("{path}: nothing was imported: {why}")))?;
-    if file.has_topics() {
-        let topics = client.workspace_topics().await.map_err(CliError::from_query)?;
-        file.set_topics(topics.into_iter().map(|choice| choice.topic));
+    let mut job = Job::create(client, kind.clone(), args.actor.name(), DEFAULT_PATIENCE).await?;
+    let result = import_file(&mut job, file, kind, output).await;
+    job.close(result).await
+}
+
+async fn import_file(
+    job: &mut Job,
+    file: Upload,
+    kind: import_options::Kind,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
+    let path = file.name.clone();
+    job.upload(vec![file], output).await?;
+    let reading = job.preview(kind, output).await?;
+    match reading.problem.as_str() {
+        "" => {}
+        why if reading.is_file_problem => return Err(CliError::failure(format!("{path}: {why}"))),
+        why => return Err(CliError::usage(format!("{path}: nothing was imported: {why}"))),
     }
+
+    let summary = job.run(None, output).await?.into_result()?;
+    reading.notes.iter().chain(&summary.notes).for_each(|note| output.talk(note));
 
     let mut totals = AddedEntryTotals::new(output);
-    while let Some(batch) = file.next_batch(MAX_ENTRIES_PER_REQUEST).map_err(unreadable)? {
-        let added = totals.add(client, batch.entries, batch.rejected, args.actor.name()).await;
-        added.map_err(|mut error| {
-            if totals.added > 0 {
-                error.text += &format!(
-                    "; {} were added, and it is safe to run the command again",
-                    totals.added
-                );
-            }
-            error
-        })?;
+    if let Some(import_summary::Kind::Suppressions(counts)) = summary.kind {
+        totals.added = counts.added;
+        totals.existing = counts.existing;
     }
-
-    for note in file.notes() {
-        output.talk(note);
-    }
+    let rejected = job.rejected_rows(summary.rejected.min(totals.max_rejected_rows as u64)).await?;
+    totals.rejected = rejected.into_iter().map(|row| (row.line, row.reason)).collect();
+    totals.rejected_count = summary.rejected as usize;
     Ok(totals.report("line", output))
 }
 
@@ -255,7 +267,6 @@ impl AddedEntryTotals {
         &mut self,
         client: &Client,
         entries: Vec<(u64, Suppression)>,
-        mut rejected: Vec<(u64, String)>,
         actor: &str,
     ) -> Result<(), CliError> {
         let (numbers, entries): (Vec<u64>, _) = entries.into_iter().unzip();
@@ -263,7 +274,8 @@ impl AddedEntryTotals {
         self.added += u64::from(response.added);
         self.existing += u64::from(response.existing);
         let number = |position: u64| numbers.get(position as usize).copied().unwrap_or(0);
-        rejected.extend(response.rejected.into_iter().map(|r| (number(r.position), r.error)));
+        let mut rejected =
+            Vec::from_iter(response.rejected.into_iter().map(|r| (number(r.position), r.error)));
         rejected.sort();
         self.rejected_count += rejected.len();
         rejected.truncate(self.max_rejected_rows - self.rejected.len());

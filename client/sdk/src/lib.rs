@@ -12,6 +12,7 @@ mod cluster;
 mod connection;
 mod customers;
 mod executions;
+mod imports;
 mod insight;
 mod journeys;
 mod messaging;

@@ -1,131 +1,8 @@
-//! Tests importing and simulating realistic files: rows out of order, rows without IDs, and error
-//! reports.
+//! Tests simulating realistic files: amounts, repeated IDs, and the order of rows.
 
 use super::{Folder, json, run};
-use crate::world::{MockCluster, Server};
 use sojourn_client::cli::Exit;
-use sojourn_client::wire as v1;
 use std::path::Path;
-
-async fn import(server: &Server, files: &[&Path], more: &[&str]) -> (Exit, String, String) {
-    let url = server.url();
-    let files: Vec<String> = files.iter().map(|f| f.display().to_string()).collect();
-    let mut words = vec!["signal", "import", "--server", &url, "--json"];
-    words.extend(files.iter().map(String::as_str));
-    words.extend(["--customer", "card=card", "--type", "what"]);
-    words.extend(more);
-    run(&words).await
-}
-
-const ID_AND_TIME_FLAGS: [&str; 4] = ["--id", "id", "--time", "time"];
-
-/// Builds a CSV file for one customer from pairs of signal ID and minute.
-fn one_customer_csv(rows: &[(&str, u32)]) -> String {
-    let row =
-        |(id, minute): &(&str, u32)| format!("{id},2026-03-05T09:{minute:02}:00Z,c1,stamp.given\n");
-    "id,time,card,what\n".to_owned() + &rows.iter().map(row).collect::<String>()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn rows_in_reverse_order_are_sorted_by_time_unless_an_order_is_given() {
-    let folder = Folder::new();
-    let newest_first = one_customer_csv(&[("d", 9), ("c", 8), ("b", 8), ("a", 1)]);
-    let file = folder.file("a.csv", &newest_first);
-    for (more, expected, expected_stderr) in [
-        (&[][..], ["a", "b", "c", "d"], "2 rows are earlier than the same customer's previous row"),
-        (&["--order", "time"][..], ["a", "b", "c", "d"], ""),
-        (&["--order", "file"][..], ["d", "c", "b", "a"], ""),
-    ] {
-        let world = MockCluster::faultless();
-        let server = Server::start(&world);
-        let (exit, data, stderr) =
-            import(&server, &[&file], &[&ID_AND_TIME_FLAGS[..], more].concat()).await;
-        assert_eq!(exit, Exit::Done, "{stderr}");
-        assert_eq!(world.state().applied["c1"], expected, "{more:?}");
-        assert!(stderr.contains(expected_stderr), "{stderr}");
-        assert_eq!(json(&data)["rows"], 4);
-        assert_eq!(folder.names(), ["a.csv"]);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn files_are_imported_in_time_order_and_interleaved_if_they_overlap() {
-    let folder = Folder::new();
-    let april = folder.file("april.csv", one_customer_csv(&[("c", 30), ("d", 31)]));
-    let march = folder.file("march.csv", one_customer_csv(&[("a", 10), ("b", 11)]));
-    let late = folder.file("late.csv", one_customer_csv(&[("x", 11), ("y", 40)]));
-    let world = MockCluster::faultless();
-    let server = Server::start(&world);
-    let (exit, _, stderr) = import(&server, &[&april, &march], &ID_AND_TIME_FLAGS).await;
-    assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abcd".into()));
-    assert!(!stderr.contains("warning"), "{stderr}");
-
-    let world = MockCluster::faultless();
-    let server = Server::start(&world);
-    let (exit, data, stderr) = import(&server, &[&april, &march, &late], &ID_AND_TIME_FLAGS).await;
-    assert_eq!((exit, world.state().applied["c1"].join("")), (Exit::Done, "abxcdy".into()));
-    assert!(stderr.contains("the files overlap in time"), "{stderr}");
-    let report = json(&data);
-    let rows: Vec<_> = (0..3_usize)
-        .map(|n| (&report["files"][n]["rows"], &report["files"][n]["complete"]))
-        .collect();
-    assert_eq!(rows, [(&2.into(), &true.into()); 3]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn identical_rows_without_ids_are_separate_events_but_are_not_reimported() {
-    let folder = Folder::new();
-    let world = MockCluster::faultless();
-    let server = Server::start(&world);
-    let row = |day: u32| format!("2026-03-{day:02},c1,stamp.given\n");
-    // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds
-    // only one.
-    let monday = folder.file("monday.csv", format!("time,card,what\n{0}{0}", row(2)));
-    let tuesday = folder.file("tuesday.csv", format!("time,card,what\n{}{1}{1}", row(3), row(2)));
-    for file in [&monday, &tuesday] {
-        let time = ["--time", "time", "--time-zone", "UTC", "--no-resume"];
-        let (exit, _, stderr) = import(&server, &[file], &time).await;
-        assert_eq!(exit, Exit::Done, "{stderr}");
-        assert!(!stderr.contains("--id"), "{stderr}");
-    }
-    assert_eq!(world.applied_count(), 3);
-
-    // Without IDs or times, identical rows are duplicates only if they come from the same file.
-    let names = ["wednesday.csv", "thursday.csv", "wednesday.csv"];
-    for (name, expected) in names.into_iter().zip([4, 5, 5]) {
-        let file = folder.file(name, "card,what\nc1,stamp.given\n");
-        let (exit, _, stderr) = import(&server, &[&file], &[]).await;
-        assert_eq!(exit, Exit::Done, "{stderr}");
-        assert!(stderr.contains("name it with --id"), "{stderr}");
-        assert_eq!(world.applied_count(), expected, "{name}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_import_warns_only_about_incidents_in_executions_that_its_signals_affected() {
-    let folder = Folder::new();
-    let world = MockCluster::faultless();
-    let execution = |id: &str| v1::Execution {
-        id: id.to_owned(),
-        journey: "bench".to_owned(),
-        incident: Some(v1::IncidentInfo {
-            place: "stages[0]".to_owned(),
-            message: format!("broken in {id}"),
-            ..Default::default()
-        }),
-        ..Default::default()
-    };
-    world.state().executions = vec![execution("0-0-1"), execution("5-5-1")];
-    let server = Server::start(&world);
-    let file = folder.file("a.csv", one_customer_csv(&[("a", 1)]));
-    let (exit, data, stderr) = import(&server, &[&file], &ID_AND_TIME_FLAGS).await;
-    assert_eq!(exit, Exit::Done);
-    assert!(
-        stderr.ends_with("warning: 1 incident:\n  1 × bench: stages[0]: broken in 0-0-1\n"),
-        "{stderr}"
-    );
-    assert_eq!(json(&data)["incidents"][0]["count"], 1);
-}
 
 const PATRON_JOURNEY: &str = "\
 journey: patron
@@ -151,13 +28,13 @@ async fn simulate(folder: &Folder, inputs: &[&Path], more: &[&str]) -> (Exit, St
 }
 
 #[tokio::test]
-async fn a_simulation_reports_an_incident_unless_the_amount_column_is_typed_as_a_number() {
+async fn a_simulation_reports_an_incident_if_the_amount_column_is_read_as_text() {
     let folder = Folder::new();
     let gifts = "id;time;card;Amount\n\
                  1;2026-03-05T09:00:00Z;c1;5\n\
                  2;2026-03-05T10:00:00Z;c1;250,50\n";
     let file = folder.file("gifts.csv", gifts);
-    let (exit, data, stderr) = simulate(&folder, &[&file], &["--data", "amount"]).await;
+    let (exit, data, stderr) = simulate(&folder, &[&file], &["--data", "amount:text"]).await;
     assert_eq!(exit, Exit::Done);
     assert!(stderr.contains("warning: 1 incident:\n  1 × patron: "), "{stderr}");
     let report = json(&data);
@@ -166,11 +43,13 @@ async fn a_simulation_reports_an_incident_unless_the_amount_column_is_typed_as_a
         report["incidents"][0]["message"].as_str().is_some_and(|m| m.contains("text")),
         "{report}"
     );
-    let numbers = ["--data", "amount:number", "--decimal-comma"];
-    let (exit, data, stderr) = simulate(&folder, &[&file], &numbers).await;
-    assert_eq!(exit, Exit::Done);
-    assert!(!stderr.contains("incident"), "{stderr}");
-    assert_eq!(json(&data)["reports"][0]["outcomes"][0]["outcome"], "patron");
+
+    for numbers in [&["--data", "amount:number", "--decimal-comma"][..], &["--data", "amount"]] {
+        let (exit, data, stderr) = simulate(&folder, &[&file], numbers).await;
+        assert_eq!(exit, Exit::Done);
+        assert!(!stderr.contains("incident"), "{stderr}");
+        assert_eq!(json(&data)["reports"][0]["outcomes"][0]["outcome"], "patron");
+    }
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
 //! `signal import --history` rebuilds state without acting on the past, and an ordinary import
-//! warns before it does.
+//! stops before it does.
 
 use crate::support::{
     customer, ensure_contains, execution, now, publish, send, signal, until_execution,
@@ -285,8 +285,8 @@ async fn on_terminal(cli: &Cli, args: &[&str], answer: &str) -> Result<(Option<i
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
-    const WARNING: &str = "can trigger actions now in journey trial (email, task); use --history";
+async fn old_rows_that_would_act_get_a_prompt_or_stop_a_script() -> Result<()> {
+    const WARNING: &str = "can trigger actions now in journey trial (email, task)";
     let (server, relay, _client) = start().await?;
     let cli = server.commands();
     let old = now() - 900 * DAY;
@@ -305,19 +305,20 @@ async fn old_rows_that_would_act_get_a_prompt_or_a_warning() -> Result<()> {
         on_terminal(&cli, &import(&["--yes", &file("forced", old, "web.signup")?]), "").await?;
     ensure!(exit == Some(0) && !said.contains(WARNING), "{exit:?}: {said}");
 
-    let said = cli.expect_exit(0, &import(&[&file("script", old, "web.signup")?])).await?;
+    let said = cli.expect_exit(2, &import(&[&file("script", old, "web.signup")?])).await?;
     ensure_contains(&said, "warning: 1 row is more than a day old")?;
     ensure_contains(&said, WARNING)?;
+    ensure_contains(&said, "use --history")?;
     let mut piped = cli.command(import(&["-", "--format", "csv"]))?;
     piped.stdin(std::fs::File::open(file("piped", old, "web.signup")?)?);
-    ensure_contains(&String::from_utf8_lossy(&output(piped).await?.stderr), WARNING)?;
+    let stopped = output(piped).await?;
+    ensure!(stopped.status.code() == Some(2));
+    ensure_contains(&String::from_utf8_lossy(&stopped.stderr), WARNING)?;
 
     for (who, time, kind) in [("fresh", now() - DAY / 2, "web.signup"), ("idle", old, "app.opened")]
     {
         let said = cli.expect_exit(0, &import(&[&file(who, time, kind)?])).await?;
         ensure!(!said.contains("more than a day old"), "{said}");
     }
-    let welcomed =
-        ["accepted Welcome", "forced Welcome", "fresh Welcome", "piped Welcome", "script Welcome"];
-    expect_mail(&relay, &welcomed).await
+    expect_mail(&relay, &["accepted Welcome", "forced Welcome", "fresh Welcome"]).await
 }

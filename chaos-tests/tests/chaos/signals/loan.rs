@@ -201,8 +201,8 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let expected = &part.expected;
     let mut server = start_with_journey(Setup::default()).await?;
 
-    // Kill both the server and the import, as a power cut would. The import's saved position is
-    // then slightly out of date.
+    // Kill both the server and the command, as a power cut would. The job continues after the
+    // restart, so the repeated command runs beside it.
     let mut importing = RunningImport::start(import(&server, file, "30s")?)?;
     importing.wait_for_receipts(random_kill_point(&mut chance, rows), || server.receipts()).await?;
     server.kill()?;
@@ -222,7 +222,7 @@ async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     );
     ensure!(json(&broken)?["files"][0]["complete"] == false, "it is not complete");
     let error = String::from_utf8_lossy(&broken.stderr).into_owned();
-    ensure!(error.contains("continue from there"), "it says how to go on: {error}");
+    ensure!(error.contains("continues when the server is back"), "it says how to go on: {error}");
 
     server.restart().await?;
     let finished = output(import(&server, file, "30s")?).await?;

@@ -58,13 +58,14 @@ async fn an_import_whose_left_may_match_no_row_needs_its_own_flag() -> Result<()
     let events = save(&server, "log.csv", "user,event,team\nben,added,acme\n")?;
     let mapping = "--customer user_id=user --type event --account team --left event=removed --yes";
 
-    for (input, reason) in [
-        (events.as_str(), "no row with an account matches --left event=removed"),
-        ("- --format csv", "--left cannot be checked against stdin"),
-    ] {
-        let import = format!("signal import {input} {mapping}");
-        let refusal = cli.expect_exit(2, &Vec::from_iter(import.split_whitespace())).await?;
-        ensure_contains(&refusal, reason)?;
+    for input in [events.as_str(), "- --format csv"] {
+        let mut import =
+            cli.command(format!("signal import {input} {mapping}").split_whitespace())?;
+        import.stdin(std::fs::File::open(&events)?);
+        let refusal = sojourn_chaos_tests::cli::output(import).await?;
+        ensure!(refusal.status.code() == Some(2), "{refusal:?}");
+        let reason = "no row with an account matches --left event=removed";
+        ensure_contains(&String::from_utf8_lossy(&refusal.stderr), reason)?;
     }
 
     let missing = server.scratch().join("missing.csv");

@@ -39,8 +39,11 @@ pub(super) fn headings_in_flags(flags: &[String]) -> Vec<String> {
 
 /// A flag that refers to a heading, as it is typed in a shell.
 pub(super) fn flag_for_heading(flag: &str, heading: &str, usage: &str) -> String {
-    let quoted = heading.replace(char::is_control, " ").replace('\'', r"'\''");
-    format!("--{flag} '{quoted}={usage}'")
+    format!("--{flag} {}", shell_quote(&format!("{heading}={usage}")))
+}
+
+pub(crate) fn shell_quote(text: &str) -> String {
+    format!("'{}'", text.replace(char::is_control, " ").replace('\'', r"'\''"))
 }
 
 pub(super) fn apply_column_flags(

@@ -4,7 +4,7 @@
 
 use super::convert_and_validate;
 use super::types::UnusedTypeTracker;
-use crate::import::summary::{FailedRow, Summary};
+use crate::signal::fates::{FailedRow, Summary};
 use prost::Message as _;
 use sojourn_formats::{RowError, SpooledRow};
 use sojourn_journey::data::time::Time;

@@ -3,17 +3,19 @@
 use super::ImportArgs;
 use crate::Output;
 use crate::customer::columns::{flag_for_heading, headings_in_flags};
-use sojourn_proto::v1::{AudienceColumn, ColumnFormat};
+use sojourn_proto::v1::{AudienceColumn, ColumnFormat, PersonalDetailColumn};
 
 /// Renames the `found` columns if the user agrees. A script's columns keep their names, and it gets
 /// a note with the flags that rename them.
 pub(super) fn offer(
-    mut found: Vec<(usize, &str)>,
+    found: &[PersonalDetailColumn],
     columns: &mut [AudienceColumn],
     args: &ImportArgs,
     output: &mut Output,
 ) -> Option<String> {
     let chosen = headings_in_flags(&args.column);
+    let mut found =
+        Vec::from_iter(found.iter().map(|one| (one.column as usize, one.attribute.as_str())));
     found.retain(|(index, _)| {
         let heading = columns[*index].heading.to_lowercase();
         !chosen.iter().any(|named| named.to_lowercase() == heading)

@@ -1,8 +1,9 @@
-//! Counts the results of an import. Each row is counted exactly once, so the totals add up.
+//! Counts the results of an import or a simulation. Each row is counted exactly once, so the totals add up.
 
 use crate::show;
 use crate::table::{Align, Table};
 use serde_json::{Value, json};
+use sojourn_proto::v1::SignalFileSummary;
 use std::collections::BTreeMap;
 
 /// The maximum number of failed rows to show.
@@ -23,7 +24,7 @@ const RESULT_DISPLAY_ORDER: [&str; 10] = [
 ];
 
 /// Row counts by fate, which is a signal's effect, such as `started` or `moved`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Summary {
     /// Rows by fate; a duplicate counts as `duplicate`.
     fates: BTreeMap<String, u64>,
@@ -31,13 +32,10 @@ pub(crate) struct Summary {
     /// original fate.
     first: BTreeMap<String, u64>,
     /// Duplicates whose content differs from the original signal's.
-    #[serde(default)]
     differ: u64,
     /// Those of `differ` that have a membership.
-    #[serde(default)]
     ignored_memberships: u64,
     /// Rows that concerned no execution, but were added to their customers' history.
-    #[serde(default)]
     kept: u64,
     /// Rows that got no receipt.
     failed: u64,
@@ -46,7 +44,7 @@ pub(crate) struct Summary {
 }
 
 /// A row that got no receipt.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FailedRow {
     pub row: u64,
     pub line: u64,
@@ -54,7 +52,35 @@ pub(crate) struct FailedRow {
     pub message: String,
 }
 
+impl std::fmt::Display for FailedRow {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let FailedRow { row, line, column, message } = self;
+        match column.as_str() {
+            "" => write!(f, "row {row} (line {line}): {message}"),
+            column => write!(f, "row {row} (line {line}, column {column}): {message}"),
+        }
+    }
+}
+
 impl Summary {
+    /// The server's counts for one file, with some of its failed rows.
+    pub fn of_imported_file(
+        counts: &SignalFileSummary,
+        failures: impl Iterator<Item = FailedRow>,
+    ) -> Summary {
+        let mut summary = Summary::default();
+        failures.for_each(|failure| summary.count_failure(failure));
+        Summary {
+            fates: counts.fates.clone(),
+            first: counts.first_fates.clone(),
+            differ: counts.content_differs,
+            ignored_memberships: counts.ignored_memberships,
+            kept: counts.kept,
+            failed: counts.failed,
+            failures: summary.failures,
+        }
+    }
+
     /// Counts a row that got a receipt.
     pub fn count_receipt(&mut self, fate: &str, first: &str) {
         let count = |map: &mut BTreeMap<String, u64>, key: &str| match map.get_mut(key) {
@@ -70,16 +96,6 @@ impl Summary {
     /// Counts a duplicate whose content differs from the original signal's.
     pub fn count_conflicting_duplicate(&mut self) {
         self.differ += 1;
-    }
-
-    /// Notes that a conflicting duplicate has a membership, which was ignored with it.
-    pub fn count_ignored_membership(&mut self) {
-        self.ignored_memberships += 1;
-    }
-
-    /// Counts a row that affected no execution, but was kept in its customer's history.
-    pub fn count_kept_row(&mut self) {
-        self.kept += 1;
     }
 
     /// The number of rows that affected no execution, but were kept in their customers' history.
@@ -207,10 +223,8 @@ impl Summary {
                 show::count(self.differ - self.ignored_memberships)
             ));
         }
-        for f in &self.failures {
-            let column =
-                if f.column.is_empty() { String::new() } else { format!(", column {}", f.column) };
-            text.push_str(&format!("\nrow {} (line {}{column}): {}", f.row, f.line, f.message));
+        for failure in &self.failures {
+            text.push_str(&format!("\n{failure}"));
         }
         let shown = self.failures.len() as u64;
         if self.failed > shown {
@@ -230,8 +244,7 @@ mod tests {
         for fate in ["no_match", "no_match", "no_match", "duplicate"] {
             summary.count_receipt(fate, "no_match");
         }
-        summary.count_kept_row();
-        summary.count_kept_row();
+        summary.kept = 2;
         let text = Vec::from_iter(summary.text().split_whitespace()).join(" ");
         assert!(text.contains("kept in history 2 3 no_match 1 1"), "{text}");
         assert_eq!(summary.json()["fates"]["no_match"], 3);
