@@ -299,7 +299,7 @@ async fn order_live_rows(
     let all = Vec::from_iter(files.iter().map(|(file, _)| *file));
     if files.array_windows().any(|[(_, one), (_, next)]| one.latest > next.earliest) {
         let across = count_backward(&all).await?;
-        if across > files.iter().map(|(_, found)| found.backward_rows).sum() {
+        if across > files.iter().map(|(_, found)| found.backward_rows).sum::<u64>() {
             let rows = rows_are(across);
             reading
                 .warnings
