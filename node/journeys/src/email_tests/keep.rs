@@ -42,11 +42,11 @@ pub(super) async fn keep_version(
     request: &v1::KeepEmailVersionRequest,
 ) -> Result<v1::KeepEmailVersionResponse, Status> {
     let space = validate_workspace(&request.workspace)?;
+    let journey = find_published(api, space, &request.journey)?;
     let migrating = [Permission::ExecutionsAct, Permission::ExecutionsOverride];
     require_permission(api, call, rpc::experiments::KeepEmailVersion::PATH, space, &migrating)?;
     change::require_accepting_work(api)?;
 
-    let journey = find_published(api, space, &request.journey)?;
     if journey.rollout.is_some() {
         let text = format!("{} is being rolled out; finish or abandon that first", journey.name);
         return Err(with_reason(Code::FailedPrecondition, "rollout", text));

@@ -7,7 +7,7 @@ use sojourn_node_runtime::rpcs;
 
 pub(crate) fn register(registry: &mut Registry<'_>, batches: &BatchesService) {
     rpcs!(registry, batches.clone() => experiments {
-        AddEmailVersion => add::add_version, Receiver, JourneysPropose;
+        AddEmailVersion => add::add_version, Receiver, JourneysRead;
         KeepEmailVersion => keep::keep_version, CatalogOwner, JourneysPublish, limit MAX_SMALL_MESSAGE_BYTES;
     });
 }
