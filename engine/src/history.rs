@@ -14,7 +14,7 @@ mod expiry;
 pub mod fault;
 pub mod index;
 pub mod lower_bound;
-mod purge;
+pub(crate) mod purge;
 mod receipt_filter;
 mod receipts;
 pub mod receive;

@@ -10,13 +10,25 @@ use super::index::{FORMAT, ended_key};
 use super::store::read_u64_be;
 use super::{HistoryError, Record, Store};
 use crate::convert::Unreadable;
-use crate::shard::decision::Decision;
-use crate::shard::replica::purge::Purge;
+use bytes::Bytes;
 use prost::Message;
+use sojourn_proto::stored::EndedExecution;
 
 const PURGE_NOTE_TAG: u8 = 6;
 const SCRUBBED_MARK_TAG: u8 = 7;
 const ERROR_CONTEXT: &str = "purging accounts' values";
+
+/// What a purge removes, which only a shard can tell.
+pub(crate) trait PurgeRule: Sized {
+    /// The purge that an encoded decision orders, if any.
+    fn ordered_by(decision: &Bytes) -> Result<Option<Self>, Unreadable>;
+
+    /// Rewrites an encoded decision; `None` if it has nothing to remove.
+    fn apply(&self, decision: &Bytes) -> Result<Option<Bytes>, Unreadable>;
+
+    /// Rewrites an entry of the index of ended executions, and returns whether it has changed.
+    fn apply_to_ended(&self, ended: &mut EndedExecution) -> Result<bool, Unreadable>;
+}
 
 pub(super) fn note_prefix(shard: u16) -> [u8; 3] {
     let [high, low] = shard.to_be_bytes();
@@ -43,7 +55,7 @@ impl Store {
 
     /// Carries out the noted purges, atomically per customer. This needs no sync, because a note that
     /// survives a crash is processed again.
-    pub(crate) fn purge_account_values(&self, shard: u16) -> Result<(), HistoryError> {
+    pub(crate) fn finish_purges<Purge: PurgeRule>(&self, shard: u16) -> Result<(), HistoryError> {
         let writer = self.writer(shard);
         let _writer = writer.lock();
         let mut complete_up_to = None;
@@ -60,7 +72,7 @@ impl Store {
 
                 let customer = read_u64_be(note.get(3..).unwrap_or_default());
                 let mut batch = self.db.batch();
-                self.purge_customer(&mut batch, shard, customer, index)?;
+                self.purge_customer::<Purge>(&mut batch, shard, customer, index)?;
                 batch.remove(&self.marks, note);
                 self.faults.run_write(ERROR_CONTEXT, || batch.commit())
             },
@@ -68,7 +80,7 @@ impl Store {
     }
 
     /// Applies the last purge in the log entry `index`, unless an erasure or expiry has deleted it.
-    fn purge_customer(
+    fn purge_customer<Purge: PurgeRule>(
         &self,
         batch: &mut Batch,
         shard: u16,
@@ -85,8 +97,7 @@ impl Store {
             is_reached
         })?;
         let Some(order) = last_order else { return Ok(()) };
-        let decision = Decision::decode(&order.bytes).map_err(damaged)?;
-        let Some(purge) = Purge::ordered_by(&decision) else { return Ok(()) };
+        let Some(purge) = Purge::ordered_by(&order.bytes).map_err(damaged)? else { return Ok(()) };
 
         self.rewrite_records_before(batch, shard, customer, index + 1, |record| {
             if (record.index, record.sub) > (order.index, order.sub) {
@@ -96,7 +107,6 @@ impl Store {
             Ok(Some(Record { bytes: purged.unwrap_or(record.bytes), ..record }))
         })?;
 
-        // An email that is kept may have finished since, and then has a later purge of its own.
         let first = (customer, 0, 0);
         let last = (customer, u64::MAX, u32::MAX);
         for (run, mut ended) in self.ended_executions(shard, first, last, usize::MAX, index)? {

@@ -89,7 +89,6 @@ impl Store {
 
         self.delete_erased_customers(shard)?;
         self.delete_expired(shard)?;
-        self.purge_account_values(shard)?;
         self.expire_audit(Some(shard), now)?;
         self.expire_stream_entries(shard, now)?;
         self.expire_unmatched(shard, now)

@@ -7,6 +7,7 @@ use super::audiences::submit_all;
 use crate::actions::scheduler::turns;
 use crate::audience;
 use crate::catalog::View;
+use crate::history::purge::PurgeRule;
 use crate::request::{CustomerInput, CustomerKey};
 use crate::shard::leader::context::ShardContext;
 use crate::shard::leader::proposer;

@@ -9,6 +9,7 @@ use crate::history::waiting::Batch;
 use crate::history::{RetentionLimits, Store};
 use crate::shard::replica::batch_list::BatchLists;
 use crate::shard::replica::customer::Slot;
+use crate::shard::replica::purge::Purge;
 use crate::shard::replica::results::ShardResults;
 use crate::shard::replica::state::{ShardState, SharedState};
 use crate::shard::replica::traces::Traces;
@@ -89,6 +90,7 @@ impl Cut for ShardSnapshot {
         self.history
             .write_checkpoint(self.shard, today, &self.taken, &mark)
             .map_err(|e| e.to_string())?;
+        self.history.finish_purges::<Purge>(self.shard).map_err(|e| e.to_string())?;
         // If the node's clock cannot be trusted, pass time zero so that nothing expires.
         self.history
             .expire(self.shard, now.unwrap_or_default(), self.keep)

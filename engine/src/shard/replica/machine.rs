@@ -2,6 +2,7 @@
 //! and restores from them.
 
 use super::consent_changes::{self, ShardJournal};
+use super::purge::Purge;
 use super::tombstone;
 use crate::audit;
 use crate::convert::Unreadable;
@@ -138,7 +139,7 @@ impl ShardMachine {
         self.history
             .delete_erased_customers(self.shard)
             .and_then(|()| self.history.delete_expired(self.shard))
-            .and_then(|()| self.history.purge_account_values(self.shard))
+            .and_then(|()| self.history.finish_purges::<Purge>(self.shard))
             .map_err(|e| e.to_string())
     }
 

@@ -8,6 +8,7 @@
 use crate::convert::state::{execution_from_proto, execution_to_proto};
 use crate::convert::value::{identifier_from_proto, value_to_proto};
 use crate::convert::{Unreadable, require_field};
+use crate::history::purge::PurgeRule;
 use crate::shard::decision::Decision;
 use crate::shard::decision::account_values::remove_values_from_signal;
 use crate::shard::replica::customer::{CustomerState, pack, unpack};
@@ -21,6 +22,7 @@ use sojourn_journey::data::value::Value;
 use sojourn_journey::executions::execution::Execution;
 use sojourn_proto::stored::{self, cause::Cause, link_step::Step};
 use sojourn_proto::v1::{self, event::What};
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -32,28 +34,15 @@ pub(crate) struct Purge {
     kept: BTreeSet<ExecutionId>,
 }
 
-impl Purge {
-    /// The purge that a decision orders, if any.
-    pub fn ordered_by(decision: &Decision) -> Option<Purge> {
-        let order = decision.purge()?;
-        Some(Purge {
-            workspace: decision.workspace.clone(),
-            customer: decision.customer.clone(),
-            kept: order.kept.iter().filter_map(|id| id.parse().ok()).collect(),
-        })
+impl PurgeRule for Purge {
+    fn ordered_by(decision: &Bytes) -> Result<Option<Purge>, Unreadable> {
+        let decision = Decision::decode(decision)?;
+        let Some(order) = decision.purge() else { return Ok(None) };
+        let kept = order.kept.iter().filter_map(|id| id.parse().ok()).collect();
+        Ok(Some(Purge { workspace: decision.workspace, customer: decision.customer, kept }))
     }
 
-    /// A purge that keeps nothing, to find out whether a record has any values.
-    pub fn of_everything(record: &CustomerState) -> Purge {
-        Purge {
-            workspace: record.workspace.clone(),
-            customer: record.customer.key.clone(),
-            kept: BTreeSet::new(),
-        }
-    }
-
-    /// Rewrites an encoded decision; `None` if it has nothing to remove.
-    pub fn apply(&self, bytes: &Bytes) -> Result<Option<Bytes>, Unreadable> {
+    fn apply(&self, bytes: &Bytes) -> Result<Option<Bytes>, Unreadable> {
         let decision = Decision::decode(bytes)?;
         if decision.workspace != self.workspace || decision.customer != self.customer {
             return Ok(None);
@@ -85,13 +74,23 @@ impl Purge {
         Ok((purged != original).then(|| purged.encode_to_vec().into()))
     }
 
-    /// Rewrites an entry of the index of ended executions, and returns whether it has changed.
-    pub fn apply_to_ended(&self, ended: &mut stored::EndedExecution) -> Result<bool, Unreadable> {
+    fn apply_to_ended(&self, ended: &mut stored::EndedExecution) -> Result<bool, Unreadable> {
         let key = ended.customer.clone().map(identifier_from_proto);
         let is_own = ended.workspace == self.workspace && key.as_ref() == Some(&self.customer);
         match &mut ended.execution {
             Some(execution) if is_own => self.apply_to_execution(execution),
             _ => Ok(false),
+        }
+    }
+}
+
+impl Purge {
+    /// A purge that keeps nothing, to find out whether a record has any values.
+    pub fn of_everything(record: &CustomerState) -> Purge {
+        Purge {
+            workspace: record.workspace.clone(),
+            customer: record.customer.key.clone(),
+            kept: BTreeSet::new(),
         }
     }
 
@@ -166,7 +165,8 @@ impl DecidedExecutions<'_> {
     pub fn releases_full_copy(&self) -> bool {
         let all = self.before.iter().chain(self.after_step).chain(self.changed);
         let mut full_copies = all.filter(|execution| execution.has_all_account_values());
-        full_copies.any(|copy| !self.unfinished_emails().contains(&copy.id(self.workspace)))
+        let unfinished = LazyCell::new(|| self.unfinished_emails());
+        full_copies.any(|copy| !unfinished.contains(&copy.id(self.workspace)))
     }
 
     /// The order to purge all but the emails that are unfinished after the decision.
