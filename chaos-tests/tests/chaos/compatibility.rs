@@ -1,5 +1,6 @@
 //! Data and behaviour from earlier releases, and upgrades from them.
 
+mod account_values;
 mod fixtures;
 mod liquid;
 pub mod recordings;

@@ -106,3 +106,17 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
     }
     Ok(found)
 }
+
+/// The files in a backup location that contain `word`, whether or not they are compressed.
+pub fn search_backups(dir: &Path, word: &str) -> Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    files(dir, &mut paths)?;
+
+    let mut found = Vec::new();
+    for path in paths {
+        let bytes = std::fs::read(&path)?;
+        let plain = zstd::decode_all(bytes.as_slice()).unwrap_or(bytes);
+        found.extend(contains(&plain, &[word]).then_some(path));
+    }
+    Ok(found)
+}
