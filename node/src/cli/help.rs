@@ -9,7 +9,7 @@ const COMMAND_GROUPS: [(&str, &str); 9] = [
     ("Get started", "demo dev docs login logout whoami completions"),
     ("Build journeys", "journey simulate apply pull mcp"),
     ("Connect applications", "signal integration hook endpoint stream worker secret"),
-    ("Work with customers", "customer audience execution batch task identity"),
+    ("Work with customers", "customer import audience execution batch task identity"),
     ("Send messages", "template picture message broadcast inbox contact suppression sending relay"),
     ("Analyse results", "revenue path dashboard view alert export"),
     ("Manage access", "workspace user account token profile provider access audit"),
