@@ -73,7 +73,14 @@ function printRow(row: FieldCondition): string {
 }
 
 function printHistoryCondition(row: HistoryCondition): string {
-  const { signal, happened, within, email, link, where } = row;
+  const { signal, happened, within, email, link, where, otherSignals = [] } = row;
+  if (otherSignals.length > 0) {
+    const tests = [signal, ...otherSignals].map((one) =>
+      printHistoryCondition({ ...row, signal: one, otherSignals: [] }),
+    );
+    return `(${tests.join(happened ? " || " : " && ")})`;
+  }
+
   const filter = [where, email, signal === "email.clicked" && link].filter(Boolean).join(" && ");
   const type = signal === "" ? "" : JSON.stringify(signal);
   const call = `${row.call ?? "happened"}(${type}${within === "" ? "" : `, "${within}"`}${filter && `, ${filter}`})`;

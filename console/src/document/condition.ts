@@ -67,6 +67,8 @@ export interface HistoryCondition {
   call?: "earlier" | "ignored";
   /** In an audience, a condition on a signal that is not about an email. */
   where?: string;
+  /** With `where`: more types, of which any one is enough. A business event can have several. */
+  otherSignals?: readonly string[];
   /** A duration; blank for any time. */
   within: string;
   /** In an audience, the condition that selects one email: see `emailFilter`. */
@@ -183,7 +185,11 @@ function parseRowIncludingMissing(source: string): FieldCondition | undefined {
 
 function parseSubcondition(source: string): Condition {
   const compound =
-    parseDateRow(source) ?? parseCaselessRow(source) ?? parseRowIncludingMissing(source) ?? parseOnlyTrackedRow(source);
+    parseDateRow(source) ??
+    parseCaselessRow(source) ??
+    parseRowIncludingMissing(source) ??
+    parseOnlyTrackedRow(source) ??
+    parseSeveralSignalsRow(source);
   if (compound) return compound;
   const outline = maskNestedParts(source);
   if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
@@ -280,6 +286,23 @@ function parseFilteredHistory(source: string): HistoryCondition | undefined {
   const row = parseHistoryCondition(`${start})`);
   const isOneArgument = maskNestedParts(where)?.includes(",") === false;
   return row && isOneArgument && !emailVerbs.has(row.signal) ? { ...row, where: where.trim() } : undefined;
+}
+
+/** The same filtered test of several types: any of them happened, or none did. */
+function parseSeveralSignalsRow(source: string): HistoryCondition | undefined {
+  if (!/^\(!?happened\(/.test(source) || !/^\(_+\)$/.test(maskNestedParts(source) ?? "")) return undefined;
+
+  const inner = source.slice(1, -1);
+  const parts = splitTopLevel(inner, maskNestedParts(inner) ?? "", inner.startsWith("!") ? "&&" : "||");
+  const [first, ...others] = parts.map(parseFilteredHistory);
+  const otherSignals = others.flatMap((row) =>
+    row && row.happened === first?.happened && row.within === first.within && row.where === first.where
+      ? row.signal
+      : [],
+  );
+  return first && others.length > 0 && otherSignals.length === others.length
+    ? { ...first, otherSignals, source }
+    : undefined;
 }
 
 function parseRow(source: string): FieldCondition | undefined {

@@ -12,7 +12,7 @@ import {
 import { lacksOperand, missingRowInput, printCondition, flattenRows } from "./condition-edit";
 import { fieldLabel } from "./labels";
 import { hasBlankSubscriberCondition } from "./subscriber-tests";
-import { conditionClause, periodOf, signalFilterClause } from "./wording/conditions";
+import { conditionClause, periodOf, selectionOfRow, signalFilterClause } from "./wording/conditions";
 import { quotedSignal } from "./wording/signals";
 import { type Wording, technicalWording } from "./wording/vocabulary";
 
@@ -87,10 +87,12 @@ function describeCondition(condition: Condition, nested: boolean, wording: Wordi
   }
   const measure = condition.kind === "expression" ? parseMeasure(condition.source) : undefined;
   if (!measure) return conditionClause(printCondition(condition), wording);
-  const { sum, signal, where, operator, value } = measure;
+  const { sum, signal, operator, value } = measure;
+  const selection = selectionOfRow(measure, wording.vocabulary);
+  const title = selection.events[0] ? `“${selection.events[0].sentence}”` : quotedSignal(signal, wording);
   const subject = sum === undefined ? "count" : `sum of ${fieldLabel(sum)}`;
-  const filter = signalFilterClause(signal, where, wording);
-  return `${subject} ${sum === undefined ? "of" : "in"} ${quotedSignal(signal, wording)}${filter}${periodOf(measure)} ${operatorLabels[operator]} ${value}`;
+  const filter = signalFilterClause(selection, wording);
+  return `${subject} ${sum === undefined ? "of" : "in"} ${title}${filter}${periodOf(measure)} ${operatorLabels[operator]} ${value}`;
 }
 
 /** An audience's condition in plain words. */

@@ -10,6 +10,7 @@ import {
   printMeasure,
 } from "../../document/measure";
 import { validateSignalType } from "../../document/signal-type";
+import { selectionOfRow } from "../../document/wording/conditions";
 import {
   filterFieldsOf,
   repeatedDataPaths,
@@ -20,11 +21,11 @@ import { capitalise, recordOf } from "../../document/wording/vocabulary";
 import { Combobox } from "../combobox";
 import { CommittingInput, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import { FieldInput } from "./field-fields";
-import { expressionCondition, listActivityChoices, withUsualCall } from "./offers";
+import { eventValue, expressionCondition, listActivityChoices, selectionFor, signalsOf, withUsualCall } from "./offers";
 import { WhenInput } from "./period-input";
 import style from "./rows.module.css";
 import { checkNumber } from "./value-input";
-import { type ConditionVocabulary, type RowEditorProps, eventOfType } from "./vocabulary";
+import type { ConditionVocabulary, RowEditorProps } from "./vocabulary";
 
 export interface FilterRowsProps {
   source: string;
@@ -42,11 +43,23 @@ const propertiesOf = (signal: string, known: ConditionVocabulary): ConditionVoca
   typeOf: (field) => known.typeOf(field, [signal]),
 });
 
-/** A filter on a signal, in which the fields of its business event go by their titles. */
-function toFilterRows(signal: string, { source, known, change }: FilterRowsProps): FilterRowsProps {
-  const own = propertiesOf(signal, known);
-  const event = eventOfType(signal, known);
-  if (!event) return { source, known: own, change };
+type RowSignals = Pick<HistoryCondition, "signal" | "otherSignals" | "where">;
+
+interface SignalsProps {
+  row: RowSignals;
+  known: ConditionVocabulary;
+  update: (signals: ReturnType<typeof signalsOf>, join?: boolean) => void;
+}
+
+/** A row's filter without the condition of its business event, whose fields go by their titles. */
+function toFilterRows({ row, known, update }: SignalsProps): FilterRowsProps {
+  const own = propertiesOf(row.signal, known);
+  const selection = selectionOfRow(row, known.words);
+  const { events, filter } = selection;
+  const change = (rows: string, join?: boolean) =>
+    update(signalsOf({ ...selection, filter: withoutMeantAliases(rows, events) }), join);
+  const [event] = events;
+  if (!event) return { source: filter, known: own, change };
 
   const meant = filterFieldsOf(event, known.words);
   const repeated = repeatedDataPaths(event);
@@ -56,34 +69,35 @@ function toFilterRows(signal: string, { source, known, change }: FilterRowsProps
     isRare: repeated.includes(dataPathOf(expression) ?? ""),
   }));
   return {
-    source: withMeantAliases(source, [event]),
+    source: withMeantAliases(filter, events),
     known: {
       ...own,
       signalFields: [{ name: capitalise(recordOf(known.words, event)), fields: [...meant, ...others] }],
       typeOf: (field) => meant.find(({ expression }) => expression === field)?.type ?? own.typeOf(field),
     },
-    change: (rows, join) => change(withoutMeantAliases(rows, [event]), join),
+    change,
   };
 }
 
-interface SignalInputProps {
-  value: string;
-  known: ConditionVocabulary;
-  commit: (signal: string) => void;
+/** With `isCounted`, only one type can be chosen. Another choice starts without a filter, because its fields differ. */
+function SignalInput({ row, known, update, isCounted }: SignalsProps & { isCounted?: boolean }) {
+  const choices = listActivityChoices(known).filter(({ event }) => !isCounted || !event || event.on.length === 1);
+  const { events, types } = selectionOfRow(row, known.words);
+  const named = events[0] && types.length === 0 ? eventValue(events[0]) : undefined;
+  const listed = choices.find(({ value }) => value === named);
+  return (
+    <Combobox
+      className={`${controlClass} ${style.lead}`}
+      aria-label="What they did"
+      placeholder={SIGNAL_PLACEHOLDER}
+      value={listed?.value ?? [row.signal, ...(row.otherSignals ?? [])].join(", ")}
+      choices={choices}
+      toValue={String}
+      validate={validateSignalType}
+      choose={(value) => update(signalsOf(selectionFor(choices.find((one) => one.value === value) ?? { value })))}
+    />
+  );
 }
-
-const SignalInput = ({ value, known, commit }: SignalInputProps) => (
-  <Combobox
-    className={`${controlClass} ${style.lead}`}
-    aria-label="What they did"
-    placeholder={SIGNAL_PLACEHOLDER}
-    value={value}
-    choices={listActivityChoices(known).map((choice) => Object.assign(choice, { group: undefined }))}
-    toValue={String}
-    validate={validateSignalType}
-    choose={commit}
-  />
-);
 
 const audienceQuestions = [
   ["happened", "happened"],
@@ -108,8 +122,8 @@ function askAnew(question: string, row: Pick<MeasureCondition, "signal" | "withi
   return expressionCondition(printMeasure({ sum, signal, within: period, where, operator: "at_least", value: "" }));
 }
 
-function questionsFor({ call, happened }: HistoryCondition, known: ConditionVocabulary) {
-  if (known.isAudience) return audienceQuestions;
+function questionsFor({ call, happened, otherSignals = [] }: HistoryCondition, known: ConditionVocabulary) {
+  if (known.isAudience) return otherSignals.length > 0 ? audienceQuestions.slice(0, 2) : audienceQuestions;
   if (call === "earlier") return earlierQuestions;
   if (withUsualCall(blankHistoryCondition, known).call === undefined) return audienceQuestions.slice(0, 2);
 
@@ -122,13 +136,14 @@ export function HistoryFields({ item, known, change, FilterRows }: ActivityProps
   const update = (parts: Partial<HistoryCondition>, join?: boolean) =>
     change({ ...item, ...parts, source: undefined }, join);
   const ask = (question: string) => {
-    if (known.isAudience) return change(askAnew(question, { signal, within, where }, known.isUpgraded));
+    if (!/happened|earlier/.test(question))
+      return change(askAnew(question, { signal, within, where }, known.isUpgraded));
     update({ happened: !question.startsWith("!"), call: question.endsWith("earlier") ? "earlier" : undefined });
   };
-  const filter = { source: where, known, change: (next: string, join?: boolean) => update({ where: next }, join) };
+  const signals = { row: item, known, update };
   return (
     <>
-      <SignalInput known={known} value={signal} commit={(next) => update({ signal: next })} />
+      <SignalInput {...signals} />
       <Select
         aria-label="Operator"
         className={`${controlClass} ${style.verb}`}
@@ -137,7 +152,7 @@ export function HistoryFields({ item, known, change, FilterRows }: ActivityProps
         choose={ask}
       />
       <WhenInput text={within} commit={(next, join) => update({ within: next }, join)} />
-      {(known.isAudience || where !== "") && <FilterRows {...toFilterRows(signal, filter)} />}
+      {(known.isAudience || where !== "") && <FilterRows {...toFilterRows(signals)} />}
     </>
   );
 }
@@ -145,10 +160,10 @@ export function HistoryFields({ item, known, change, FilterRows }: ActivityProps
 export function MeasureFields({ item, known, change, FilterRows }: ActivityProps<MeasureCondition>) {
   const update = (parts: Partial<MeasureCondition>, join?: boolean) =>
     change(expressionCondition(printMeasure({ ...item, ...parts })), join);
-  const filter = { source: item.where, known, change: (where: string, join?: boolean) => update({ where }, join) };
+  const signals = { row: item, known, update };
   return (
     <>
-      <SignalInput known={known} value={item.signal} commit={(signal) => update({ signal })} />
+      <SignalInput isCounted {...signals} />
       <Select
         aria-label="Measure"
         className={`${controlClass} ${style.verb}`}
@@ -184,7 +199,7 @@ export function MeasureFields({ item, known, change, FilterRows }: ActivityProps
         text={item.within}
         commit={(within, join) => update({ within }, join)}
       />
-      <FilterRows {...toFilterRows(item.signal, filter)} />
+      <FilterRows {...toFilterRows(signals)} />
     </>
   );
 }

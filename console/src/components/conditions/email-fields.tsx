@@ -53,6 +53,9 @@ export function EmailFields({ item, known, change }: RowEditorProps<HistoryCondi
         </div>
       )}
       {isStrict(item) && <p className={style.note}>Only those who were sent a tracked email count.</p>}
+      {known.isUpgraded && !isAudience && item.email && asksAboutIgnoring({ ...item, happened: false }) && (
+        <p className={style.note}>If the email was skipped or could not be tracked, they take neither path.</p>
+      )}
     </>
   );
 }

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { parseCondition } from "../../document/condition";
 import { blankRow, printCondition } from "../../document/condition-edit";
-import { isUnfinished } from "../../document/measure";
+import { audienceLabel, isUnfinished } from "../../document/measure";
 import { withProducts } from "../../document/wording/products";
-import { sampleVocabulary } from "../../document/wording/sample-vocabulary";
+import { orderPlaced, sampleVocabulary } from "../../document/wording/sample-vocabulary";
 import { searchChoices } from "../choices";
 import { listOffers, withEdit } from "./offers";
 import type { ConditionVocabulary } from "./vocabulary";
@@ -83,4 +83,22 @@ test.each([
   const [row] = parseCondition(source).items;
   if (row?.kind !== "history") throw new Error("it is not read as a row");
   expect(printCondition({ ...row, within: "90d", source: undefined })).toBe(source.replaceAll("30d", "90d"));
+});
+
+test("an order that a shop reports with several types is one row, which leaves out what is not an order", () => {
+  const condition = 'signal.data.status == "processing"';
+  const event = { ...orderPlaced, on: ["woo.created", "woo.updated"], condition, revenueCondition: condition };
+  const words = withProducts({ ...sampleVocabulary, events: [event] });
+  const [blank] = parseCondition(written({ ...audience, words }, "Bought a product") ?? "").items;
+  if (blank?.kind !== "history") throw new Error("it is not read as a row");
+
+  const where = blank.where?.replace("() in", '"Fern" in');
+  const bought = printCondition({ ...blank, where, source: undefined });
+  expect(bought).toBe(`(happened("woo.created", ${where}) || happened("woo.updated", ${where}))`);
+  expect(where).toContain(condition);
+  expect(audienceLabel(bought, { vocabulary: words })).toBe("they placed an order (the order includes Fern)");
+
+  const notBought = printCondition({ ...blank, where, happened: false, source: undefined });
+  expect(notBought).toBe(`(!happened("woo.created", ${where}) && !happened("woo.updated", ${where}))`);
+  expect(parseCondition(notBought).items).toMatchObject([{ happened: false, otherSignals: ["woo.updated"] }]);
 });

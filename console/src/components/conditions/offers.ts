@@ -16,12 +16,13 @@ import { purchaseValues } from "../../document/purchases";
 import { withDefaultOptions } from "../../document/row-options";
 import { type Statement, printStatement, statementLabels } from "../../document/statements";
 import { type SubscriberCondition, printSubscriberCondition } from "../../document/subscriber-tests";
+import { type SignalSelection, forRevenue, printSelection } from "../../document/wording/events";
 import { withoutMeantAliases } from "../../document/wording/fields";
 import { describeEvent } from "../../document/wording/signals";
-import { capitalise } from "../../document/wording/vocabulary";
+import { type BusinessEvent, capitalise, isInUse } from "../../document/wording/vocabulary";
 import type { Choice } from "../choices";
 import { type FieldGroup, fieldChoices, groupFields } from "../field-picker";
-import { type ConditionVocabulary, type FieldScope, eventOfType } from "./vocabulary";
+import type { ConditionVocabulary, FieldScope } from "./vocabulary";
 
 export interface ConditionOffer extends Choice {
   condition: Condition;
@@ -50,7 +51,8 @@ export const newFieldRow = (field: string, known: ConditionVocabulary): Conditio
 export function withUsualCall(row: HistoryCondition, known: ConditionVocabulary): HistoryCondition {
   const { isAudience, isUpgraded, isAwaited } = known;
   const plain = { ...row, call: undefined, onlyTracked: undefined, source: undefined };
-  if (!emailVerbs.has(row.signal)) return isUpgraded && !isAudience && !isAwaited ? { ...plain, call: "earlier" } : plain;
+  if (!emailVerbs.has(row.signal))
+    return isUpgraded && !isAudience && !isAwaited ? { ...plain, call: "earlier" } : plain;
 
   // The engine itself knows whether one of the journey's own emails could be clicked.
   const isOwnEmail = !isAudience && !!row.email;
@@ -71,15 +73,42 @@ export function listFieldChoices(subject: FieldScope, { fields, values, signalFi
   return fieldChoices([...signalFields, ...groups.filter(isOfSubject), ...groups]);
 }
 
-/** Signal types, under the name of their business event where they have one: "Placed an order". */
-export function listActivityChoices(known: ConditionVocabulary): Choice[] {
-  const choices = known.signals.map((choice) => {
-    const event = eventOfType(choice.value, known);
-    const title = event && capitalise(describeEvent(event, { vocabulary: known.words }).past);
-    return Object.assign({}, choice, { title: title ?? choice.title, group: "What they did" });
-  });
-  return choices.filter(({ value }) => !emailVerbs.has(value)).toSorted((a, b) => a.title.localeCompare(b.title));
+export interface ActivityChoice extends Choice {
+  event?: BusinessEvent;
 }
+
+/** It contains a space, so it cannot be mistaken for a type. */
+export const eventValue = ({ meaning, source }: BusinessEvent) => `${meaning} ${source}`;
+
+/** A journey's row has one type and no filter, and several types stay one row only while they have a filter. */
+const fitsRow = ({ on, condition }: BusinessEvent, { isAudience }: ConditionVocabulary) =>
+  condition === "" ? on.length === 1 : isAudience === true;
+
+/** Business events, such as "Placed an order", and the signal types that none of them stands for. */
+export function listActivityChoices(known: ConditionVocabulary): ActivityChoice[] {
+  const events = known.words.events.filter((event) => isInUse(event) && fitsRow(event, known));
+  const ofEvents = events.map((event) => ({
+    value: eventValue(event),
+    title: capitalise(describeEvent(event, { vocabulary: known.words }).past),
+    event,
+  }));
+
+  const meant = new Set(events.flatMap(({ meaning, on }) => (meaning === "order.updated" ? [] : on)));
+  const ofTypes = known.signals
+    .filter(({ value }) => !emailVerbs.has(value))
+    .map(({ value, title, detail, isRare }) => ({ value, title, detail, isRare: isRare || meant.has(value) }));
+  return [...ofEvents, ...ofTypes].toSorted((a, b) => a.title.localeCompare(b.title));
+}
+
+/** The parts of a row that say which signals it is about. */
+export function signalsOf(selection: SignalSelection) {
+  const { on, where } = printSelection(selection);
+  const [signal = "", ...otherSignals] = on;
+  return { signal, otherSignals, where };
+}
+
+export const selectionFor = ({ value, event }: Pick<ActivityChoice, "value" | "event">): SignalSelection =>
+  event ? { events: [event], types: [], filter: "" } : { events: [], types: [value], filter: "" };
 
 type Entry = readonly [title: string, condition: Condition];
 
@@ -93,14 +122,17 @@ const statementEntries = (call: Statement["call"]) =>
     expressionCondition(printStatement({ call, negated: index > 0 })),
   ]);
 
-function productEntries(known: ConditionVocabulary): Entry[] {
-  const orders = known.signals
-    .flatMap(({ value }) => eventOfType(value, known) ?? [])
-    .filter(({ meaning, fields }) => meaning === "order.placed" && "products" in fields);
-  const filter = printCondition({ ...blankRow, field: "meant.products", operator: "includes" });
-  return orders.map((event) => [
+function productEntries({ words }: ConditionVocabulary): Entry[] {
+  const orders = words.events.filter(
+    (event) => isInUse(event) && event.meaning === "order.placed" && "products" in event.fields,
+  );
+  const row = printCondition({ ...blankRow, field: "meant.products", operator: "includes" });
+  return forRevenue(orders).map((event) => [
     orders.length > 1 ? `Bought a product (${event.sentence})` : "Bought a product",
-    { ...blankHistoryCondition, signal: event.on.join(), where: withoutMeantAliases(filter, [event]) },
+    {
+      ...blankHistoryCondition,
+      ...signalsOf({ events: [event], types: [], filter: withoutMeantAliases(row, [event]) }),
+    },
   ]);
 }
 
@@ -138,12 +170,19 @@ function subscriptionEntries({ isUpgraded, testableTopics, audiences }: Conditio
 }
 
 function activityOffers(known: ConditionVocabulary): ConditionOffer[] {
-  const isAmongOrders = (type: string) => known.isUpgraded && eventOfType(type, known)?.meaning === "order.placed";
-  const newRow = (signal: string) => withUsualCall({ ...blankHistoryCondition, signal }, known);
-  const listed = listActivityChoices(known).map(({ value, isRare, ...choice }) =>
-    Object.assign(choice, { value: `did: ${value}`, isRare: isRare || isAmongOrders(value), condition: newRow(value) }),
-  );
-  return [...listed, ...toOffers("What they did", [["Something else…", newRow("")]])];
+  const group = "What they did";
+  const newRow = (choice: Pick<ActivityChoice, "value" | "event">) =>
+    withUsualCall({ ...blankHistoryCondition, ...signalsOf(selectionFor(choice)) }, known);
+  const listed = listActivityChoices(known).map((choice) => ({
+    value: `did: ${choice.value}`,
+    title: choice.title,
+    detail: choice.detail,
+    group,
+    // Orders have a heading of their own.
+    isRare: choice.isRare || (known.isUpgraded && choice.event?.meaning === "order.placed"),
+    condition: newRow(choice),
+  }));
+  return [...listed, ...toOffers(group, [["Something else…", newRow({ value: "" })]])];
 }
 
 export function listOffers(subject: FieldScope, known: ConditionVocabulary): ConditionOffer[] {

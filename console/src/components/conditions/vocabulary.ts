@@ -2,7 +2,7 @@
 import type { ComponentType } from "react";
 import type { Condition } from "../../document/condition";
 import type { FieldType } from "../../document/field-types";
-import { type BusinessEvent, type Vocabulary, isInUse } from "../../document/wording/vocabulary";
+import type { Vocabulary } from "../../document/wording/vocabulary";
 import type { Choice } from "../choices";
 import type { FieldGroup } from "../field-picker";
 
@@ -54,7 +54,3 @@ export interface RowEditorProps<T> {
   /** `join` is true if the edit continues what was typed a moment ago. */
   change: (item: Condition, join?: boolean) => void;
 }
-
-/** The business event that every signal of this type is, and that no other type is. */
-export const eventOfType = (type: string, { words }: ConditionVocabulary): BusinessEvent | undefined =>
-  words.events.find((event) => isInUse(event) && event.on.join() === type && event.condition === "");

@@ -22,7 +22,7 @@ import { humaniseId } from "../ids";
 import { type CompletionCondition, toCompletionCondition } from "../results";
 import { type Statement, parseStatement } from "../statements";
 import { parseSubscriberCondition } from "../subscriber-tests";
-import { readSelection } from "./events";
+import { type SignalSelection, readGoalSelection } from "./events";
 import {
   BLANK_PLACEHOLDER,
   describeField,
@@ -35,7 +35,7 @@ import {
 import { conditionForType, splitComparison, termKey } from "./logic";
 import { describePurchaseRow } from "./purchases";
 import { describeEvent, describeType, quotedSignal } from "./signals";
-import { type BusinessEvent, type RuleWording, type Wording, capitalise, recordOf } from "./vocabulary";
+import { type BusinessEvent, type Meanings, type RuleWording, type Wording, capitalise, recordOf } from "./vocabulary";
 
 interface ConditionWords {
   /** Follows "if". */
@@ -201,20 +201,28 @@ function describeRow(row: FieldCondition, wording: RuleWording): ConditionWords 
 export const periodOf = ({ within }: Pick<HistoryCondition, "within">) =>
   within && ` in the last ${spellOutDuration(within).replace(/^1 (?=[a-z]+$)/, "")}`;
 
+/** What a row about earlier signals selects. Like a goal, it may leave out an application's test events. */
+export const selectionOfRow = (
+  { signal, otherSignals = [], where = "" }: Pick<HistoryCondition, "signal" | "otherSignals" | "where">,
+  { events }: Meanings,
+) => readGoalSelection([signal, ...otherSignals], where, events);
+
 /** " (the order includes Wool rug)", or nothing without a filter. */
-export function signalFilterClause(signal: string, filter: string, wording: Wording): string {
-  const { events } = readSelection([signal], "", wording.vocabulary.events);
-  return filter && ` (${allConditionsClause([filter], { ...wording, signals: [signal], events })})`;
+export function signalFilterClause({ events, types, filter }: SignalSelection, wording: Wording): string {
+  const signals = [...events.flatMap(({ on }) => on), ...types];
+  return filter && ` (${allConditionsClause([filter], { ...wording, signals, events })})`;
 }
 
 function describeHistory(row: HistoryCondition, wording: RuleWording): ConditionWords {
-  const { signal, happened, call, email, link, onlyTracked, where = "" } = row;
+  const { signal, happened, call, email, link, onlyTracked, otherSignals = [] } = row;
   const [, scope, emailName] = /^signal\.data\.(\w+) == "(.+)"$/.exec(email ?? "") ?? [];
   const url = link && filteredUrl(link);
 
-  const { events, filter } = readSelection([signal], where, wording.vocabulary.events);
-  const [event] = events;
-  const period = (periodOf(row) || (call === "earlier" ? " before" : "")) + signalFilterClause(signal, filter, wording);
+  const selection = selectionOfRow(row, wording.vocabulary);
+  const [event] = selection.types.length === 0 ? selection.events : [];
+  if (!event && otherSignals.length > 0) return customWords;
+
+  const period = (periodOf(row) || (call === "earlier" ? " before" : "")) + signalFilterClause(selection, wording);
   const hasOpposite = !happened && !onlyTracked && call !== "ignored";
 
   const emails = emailName

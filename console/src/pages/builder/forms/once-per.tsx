@@ -213,7 +213,7 @@ export function OncePerField() {
     ? `Each ${record} has its own run, which only signals about that ${record} can move or stop.`
     : current === "one at a time" &&
       trigger !== undefined &&
-      "While a customer is in the journey, another trigger only updates its fields.";
+      "While a customer is in the journey, another trigger only updates its fields, unless it also ends it.";
   // The trigger's own field is part of the choice above.
   const asked = listKeyedSignals(journey, value, known)
     .filter((type) => type !== trigger || current === OTHER_RECORD)
