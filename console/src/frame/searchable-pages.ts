@@ -24,7 +24,7 @@ const searchablePages: readonly SearchablePage[] = [
     "Ready journeys",
     { page: "new-journey" },
     "journeys",
-    "gallery, recipes, welcome, abandoned cart, checkout, review request, win-back, birthday, dunning",
+    "gallery, recipes, welcome, abandoned cart, checkout, first order, reorder, review request, win-back, sunset, birthday, dunning",
   ],
   ["Audiences", { page: "audiences" }, "audience", "segments, segmentation, mailing lists, cohorts, groups"],
   ["Customers", { page: "customers" }, "customers", "contacts, subscribers, people, profiles, leads, tags"],

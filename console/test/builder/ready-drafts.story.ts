@@ -51,6 +51,11 @@ async function loadDraft(name: string, presets: readonly string[]) {
 test.each<[string, string[], string]>([
   ["welcome_series", ["shopify"], "Becomes a subscriber"],
   ["abandoned_checkout", ["shopify"], "Starts a checkout in Shopify, if they did not place an order"],
+  ["first_order", ["shopify"], "Places an order in Shopify"],
+  ["first_order", ["stripe"], "Stripe"],
+  ["reorder_reminder", ["shopify"], "Places an order in Shopify"],
+  ["reorder_reminder", ["woocommerce"], "Places an order in WooCommerce"],
+  ["inactive_readers", ["shopify"], "Joins "],
   ["review_request", ["shopify"], "Has an order fulfilled in Shopify"],
   ["review_request", ["woocommerce"], "Has an order fulfilled in WooCommerce"],
   ["win_back", ["shopify"], "Joins "],
