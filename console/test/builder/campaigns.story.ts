@@ -136,7 +136,8 @@ async function click(email: Email | undefined) {
 
 /** Sends a newsletter through a journey, which lets the test choose its readers. */
 async function sendNews({ server, calendar }: Business, readers: readonly string[]) {
-  const signals = readers.map((name) => ({ who: address(name), type: "news.due" }));
+  const ago = (Date.now() - calendar.now()) / DAY;
+  const signals = readers.map((name) => ({ who: address(name), type: "news.due", ago }));
   await send(server.api, signals, workspace);
   await calendar.settle();
 }
@@ -154,8 +155,7 @@ async function setUpReaders({ server: { api } }: Business) {
   await api.journeys.publish({ workspace, actor, text });
   const signUps = names.map((name) => ({
     who: address(name),
-    type: "crm.synced",
-    attributes: { unsubscribed: false },
+    type: "email.subscribed",
   }));
   await send(api, signUps, workspace);
 }
@@ -183,8 +183,9 @@ test("inactive readers are asked once, and only those who ignore that email are 
   const { user, page, panel, block } = canvas;
   await user.open(`/w/${workspace}/audiences`);
   await saveInactiveReaders(page);
-  await user.sees("3 of 5 customers");
+  await page.getByText(/of 5 customers/).waitFor();
   await saveScreenshot(user, "inactive-audience");
+  await user.sees("3 of 5 customers");
   await button(page, "Save…").click();
   await button(page, "Save audience").click();
   await user.sees("3 members");
