@@ -63,8 +63,9 @@ class Imports(Case):
             self.assertEqual(counts(await client.import_file(path, SuppressionImport(encoding="windows-1252"))), (1, 0, 0))
 
     def test_history_of_several_chunks_arrives_once_although_responses_are_lost(self) -> None:
-        rows = [f"long-import,counter.step,2026-03-01T09:00:{n:02}Z,{n},{'x' * 20_000}" for n in range(40)]
-        path = self.write("\n".join(["Who,Event,Time,n,Note", *rows]))
+        rows = [f"long-import,counter.step,2026-03-01T09:00:{n:02}Z,{n}" for n in range(4)]
+        # Empty lines put the last row into a second chunk.
+        path = self.write("Who,Event,Time,n\n" + ("\n" * 250_000).join(rows))
         answered: set[bytes] = set()
 
         def lose_first_response(request: Received) -> Reply | None:
@@ -75,9 +76,9 @@ class Imports(Case):
 
         url, _ = self.serve(lose_first_response)
         options = SignalImport(mapping=MAPPING, history=True)
-        self.assertEqual(counts(self.connect(url).import_file(path, options)), (40, 0, 0))
-        self.assertEqual(counts(self.client.import_file(path, options)), (0, 40, 0))
-        self.assertEqual(len(self.recorded({"id": "long-import"})), 40)
+        self.assertEqual(counts(self.connect(url).import_file(path, options)), (4, 0, 0))
+        self.assertEqual(counts(self.client.import_file(path, options)), (0, 4, 0))
+        self.assertEqual(self.recorded({"id": "long-import"}), [0, 1, 2, 3])
 
     def test_an_import_that_someone_cancels_is_an_error(self) -> None:
         def cancel_instead(request: Received) -> Reply:

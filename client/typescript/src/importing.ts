@@ -90,8 +90,10 @@ export class FileImport {
       reading = await this.#preview(encodeOptions(options, assignColumns(proposed, options.columns)));
     if (reading.problem) throw new RefusedError(reading.problem, { code: "INVALID_ARGUMENT" });
 
-    reading.warnings.forEach(warn);
-    return [...reading.warnings, ...reading.notes];
+    const notes = [...reading.warnings, ...reading.notes];
+    // Every note on a list of people needs attention.
+    (reading.list ? notes : reading.warnings).forEach(warn);
+    return notes;
   }
 
   async #preview(options: object): Promise<wire.ImportReading> {

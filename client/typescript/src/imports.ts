@@ -83,6 +83,8 @@ export type ImportOptions = CustomerImport | EnrolmentImport | SuppressionImport
 
 export interface RejectedRow {
   line: number;
+  /** Empty if the reason names the column, or concerns the whole row. */
+  column: string;
   reason: string;
 }
 
@@ -174,7 +176,7 @@ function countRows({ state, summary }: wire.ImportJob): [imported: number, skipp
 
 export function toImportResult(job: wire.ImportJob, problems: RejectedRow[], readingNotes: string[]): ImportResult {
   const [imported, skipped] = countRows(job);
-  const rejectedRows = problems.map(({ line, reason }) => ({ line, reason }));
+  const rejectedRows = problems.map(({ line, column, reason }) => ({ line, column, reason }));
   const notes = [...readingNotes, ...(job.summary?.notes ?? [])];
   return { id: job.id, imported, skipped, rejected: job.summary?.rejected ?? 0, rejectedRows, notes, raw: { ...job } };
 }

@@ -53,8 +53,9 @@ test("a file in another encoding is refused until it is named", async () => {
 });
 
 test("history of several chunks arrives once although responses are lost", async (t) => {
-  const rows = range(40).map((n) => `long-import,counter.step,2026-03-01T09:00:${n + 10}Z,${n},${"x".repeat(20_000)}`);
-  const path = write("events.csv", ["Who,Event,Time,n,Note", ...rows].join("\n"));
+  const rows = range(4).map((n) => `long-import,counter.step,2026-03-01T09:00:${n + 10}Z,${n}`);
+  // Empty lines put the last row into a second chunk.
+  const path = write("events.csv", `Who,Event,Time,n\n${rows.join("\n".repeat(250_000))}`);
   const answered = new Set<string>();
   const { url } = await serve(t, async (request) => {
     const reply = await forward(request);
@@ -65,9 +66,9 @@ test("history of several chunks arrives once although responses are lost", async
 
   const mapping = 'type = "Event"\ntime = "Time"\nsource = "tests"\ncustomer = ["id=Who"]';
   const options = { kind: "signals", mapping, history: true } as const;
-  assert.deepEqual(counts(await connect(url).importFile(path, options)), [40, 0, 0]);
-  assert.deepEqual(counts(await sojourn.importFile(path, options)), [0, 40, 0]);
-  assert.equal((await recorded({ id: "long-import" })).length, 40);
+  assert.deepEqual(counts(await connect(url).importFile(path, options)), [4, 0, 0]);
+  assert.deepEqual(counts(await sojourn.importFile(path, options)), [0, 4, 0]);
+  assert.deepEqual(await recorded({ id: "long-import" }), [0, 1, 2, 3]);
 });
 
 test("an import that someone cancels is an error", async (t) => {

@@ -12,7 +12,7 @@ import { releaseAllUsers, User } from "../support/user";
 import { publish, runId } from "../support/world";
 
 const browser = await sharedBrowser();
-const slow = { tags: ["slow"], timeout: 300_000 };
+const slow = { tags: ["slow"], timeout: 420_000 };
 afterEach(releaseAllUsers);
 
 const row = (user: User, name: RegExp) => user.page.getByRole("row", { name });
@@ -27,7 +27,7 @@ async function visit(base: string, address: string) {
 
 const latestImport = async (api: Api, workspace: string) => (await api.imports.list({ workspace })).imports[0];
 
-test("a reviewed import is continued in another tab, and its rejected rows are corrected", async () => {
+test("a reviewed import is continued in another tab, and its rejected rows are corrected", slow, async () => {
   const workspace = `imports-${runId}`;
   const first = await visit(inject("console"), `/w/${workspace}/customers/import`);
   await upload(first, "Contact list", "fair.csv", ["Email,Name", "ann@example.com,Ann", "bo at example.com,Bo"]);
@@ -108,8 +108,8 @@ test("an upload that was interrupted imports nothing, and asks for its file agai
 });
 
 const workspace = "default";
-const CUSTOMERS = 100;
-const EVENTS_EACH = 50;
+const CUSTOMERS = 400;
+const EVENTS_EACH = 40;
 const ROWS = CUSTOMERS * EVENTS_EACH;
 
 const range = (length: number) => Array.from({ length }, (_, n) => n);
@@ -133,11 +133,12 @@ async function newCluster(size: number) {
 
 /** Starts an import that a quota keeps from finishing, and closes the tab once some of its rows have arrived. */
 async function startImportAndLeave({ page, api }: Sojourn) {
-  await setQuota(api, 100n);
+  await setQuota(api, 1_000n);
   const user = await visit(page, `/w/${workspace}/paths/import`);
   await uploadEvents(user);
-  await user.button("Import 5,000 events").click();
-  await user.sees(/^[1-9][\d,]* of 5,000 rows, about .* left/);
+  await user.button("Import 16,000 events").click();
+  await user.page.getByText(/^[1-9][\d,]* of 16,000 rows, about .* left/).waitFor({ timeout: 120_000 });
+  await setQuota(api, 20n);
   await saveScreenshot(user, "import-progress");
   await user.leave();
 
@@ -194,7 +195,7 @@ test("an import whose node is lost is continued by uploading its file again", sl
   await saveScreenshot(user, "import-lost-node");
 
   await uploadEvents(user);
-  await user.button("Import 5,000 events").click();
+  await user.button("Import 16,000 events").click();
   await user.navigateTo("Customers", "Imports");
   await waitUntilFinished(user);
   await user.sees("skipped as already imported");

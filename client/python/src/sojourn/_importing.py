@@ -109,9 +109,11 @@ class FileImport:
         if reading["problem"]:
             raise RefusedError(reading["problem"], code="INVALID_ARGUMENT")
 
-        for warning in reading["warnings"]:
+        notes = [*reading["warnings"], *reading["notes"]]
+        # Every note on a list of people needs attention.
+        for warning in notes if "list" in reading else reading["warnings"]:
             log.warning("%s", warning)
-        return [*reading["warnings"], *reading["notes"]]
+        return notes
 
     def _start(self, dry_run: bool, on_progress: OnProgress | None) -> Steps[Json]:
         """Starts the run or the review, and waits for its end."""

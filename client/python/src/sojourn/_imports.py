@@ -148,6 +148,8 @@ def assign_columns(proposed: list[Json], chosen: Mapping[str, Column]) -> list[J
 @dataclass(frozen=True)
 class RejectedRow:
     line: int
+    column: str
+    """Empty if the reason names the column, or concerns the whole row."""
     reason: str
 
 
@@ -172,7 +174,7 @@ class ImportResult:
     def _parse(cls, job: Json, problems: list[Json], notes: list[str]) -> Self:
         summary = job.get("summary") or {}
         imported, skipped = _count_rows(summary, is_review=job["state"] == "IMPORT_JOB_STATE_REVIEWED")
-        rows = [RejectedRow(problem["line"], problem["reason"]) for problem in problems]
+        rows = [RejectedRow(problem["line"], problem["column"], problem["reason"]) for problem in problems]
         return cls(job["id"], imported, skipped, summary.get("rejected", 0), rows, [*notes, *summary.get("notes", ())], job)
 
 

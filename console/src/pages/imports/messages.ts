@@ -13,6 +13,7 @@ const adviceRewrites: [RegExp, string][] = [
   [/use --id '(.*)'$/, "choose “$1” as the ID"],
   [/write the column's name as ('.*:number')$/, "run the command below with $1 as the column's name"],
   [/ with --(sheet|entry)$/, " under Sheet or file"],
+  [/ with --column$/, " under Address column"],
   [/ with --object-type$/, " under Object type"],
   [/ with --encoding/, " under Encoding"],
   [/, unless you add a prefix such as --type-prefix shop\./, ""],

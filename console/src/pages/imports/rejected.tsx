@@ -41,7 +41,8 @@ export function DownloadButton({ job }: { job: ImportJob }) {
 function problemColumns({ files }: ImportJob): Column<ImportRowProblem>[] {
   const locate = ({ file, entry, line }: ImportRowProblem) =>
     [files.length > 1 ? files[file]?.name : "", entry, line > 0n ? String(line) : ""].filter(Boolean).join(":");
-  const explain = ({ reason }: ImportRowProblem) => rewordForConsole(reason);
+  const explain = ({ column, reason }: ImportRowProblem) =>
+    rewordForConsole(column === "" ? reason : `${column}: ${reason}`);
   return [
     { key: "line", title: "Line", number: true, render: locate, saved: [["line", locate]] },
     { key: "person", title: "Person", main: true, render: ({ key }) => key, saved: [["person", ({ key }) => key]] },
