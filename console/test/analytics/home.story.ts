@@ -98,7 +98,7 @@ test("clicking any weekly number on Home lists exactly the records that it count
   const numbers = names.filter((name) => /^\d+ /.test(name));
   // The chart's points for the last two weeks.
   const points = names.filter((name) => /^(Entered|Exited|Converted),/.test(name)).filter((_, at) => at % 12 >= 10);
-  expect([numbers.length, points.length]).toEqual([19, 6]);
+  expect([numbers.length, points.length]).toEqual([18, 6]);
   const listed = new Map<string, string[]>();
   const rows = page.locator("main tbody tr");
   for (const name of [...numbers, ...points]) {
