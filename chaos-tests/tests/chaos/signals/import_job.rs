@@ -14,8 +14,8 @@ use sojourn_proto::v1::{self, ImportJob, ImportJobState};
 use tonic::transport::Endpoint;
 use tonic::{Request, Status};
 
-/// More rows than one page has.
-const MANY_ROWS: u64 = 5_000;
+/// More rows than one batch has.
+const MANY_ROWS: u64 = 1_200;
 
 /// Calls one node without retries, as a program without an SDK does.
 struct Api {

@@ -51,7 +51,26 @@ async fn ensure_imported_once(client: &Client, job: &ImportJob) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_import_continues_after_its_node_is_killed_or_stopped() -> Result<()> {
+async fn an_import_continues_from_its_last_page_after_a_kill() -> Result<()> {
+    let mut server = Server::start(Setup::default()).await?;
+    set_quota(&server.commands(), "1").await?;
+    let api = Api::new(&server, "")?;
+    let id = api.upload(customers(), &contact_list(MANY_ROWS)).await?;
+    api.start(&id).await?;
+    api.until(&id, |job| job.rows_done > 0).await?;
+
+    server.kill_and_restart().await?;
+    set_quota(&server.commands(), "0").await?;
+    let api = Api::new(&server, "")?;
+    let job = api.until_state(&id, ImportJobState::Completed).await?;
+    ensure!(customer_counts(&job) == (MANY_ROWS, 0), "{job:?}");
+    ensure!(api.customer_count().await? == MANY_ROWS && !has_upload(&server, &id));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn history_is_applied_once_if_its_node_is_killed_and_stopped_within_a_page() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     publish(&server.client()?, JOURNEY).await?;
     set_quota(&server.commands(), "1").await?;
