@@ -101,7 +101,7 @@ test("an abandoned cart journey that emails every three days until purchase is b
   expect(await liveJourney(workspace, "abandoned_cart")).toEqual({
     journey: "abandoned_cart",
     title: "Abandoned cart",
-    reentry: { wait: "1w" },
+    reentry: { mode: "after_exit", wait: "1w" },
     entry: [{ on: "cart.updated", where: "signal.data.total > 20" }],
     exit: [{ on: "cart.emptied", outcome: "cart_emptied" }],
     stages: [
@@ -369,7 +369,7 @@ test(
       entry: [
         {
           on: "loan.applied",
-          when: '!happened("loan.declined", "30d")',
+          when: '!earlier("loan.declined", "30d")',
           stage: "papers",
           until: "2040-12-31",
           at_most: 500,

@@ -101,6 +101,8 @@ test("a shop sends a guide for one product, and reminds those who did not click 
   await button(panel, "Design an email…").click();
   await page.getByRole("dialog").getByRole("textbox", { name: "Subject" }).click();
   await user.type("Fern guide");
+  await button(group(page, "Add a block"), "Button").click();
+  await page.getByRole("textbox", { name: "Link", exact: true }).fill("fern.test/guide");
   await button(page, "Save email").click();
   await user.sees("Email saved");
   await block("Wait").click();
@@ -131,14 +133,20 @@ test("a shop sends a guide for one product, and reminds those who did not click 
 
   const ann = { id: 1, email: "ann@example.com", firstName: "Ann" };
   const bo = { id: 2, email: "bo@example.com", firstName: "Bo" };
+  const cy = { id: 3, email: "cy@example.com", firstName: "Cy" };
   const pot: Line = ["Clay pot", null, 1, 12];
-  const orders: Order[] = [
-    { number: 1, buyer: ann, lines: [pot, ["Boston fern", "Small", 1, 24]], placedAt: calendar.now() },
-    { number: 2, buyer: bo, lines: [pot], placedAt: calendar.now() },
-  ];
-  for (const order of orders) await send("orders/create", orderBody(order, calendar.now()));
+  const plant: Line = ["Boston fern", "Small", 1, 24];
+  const order = (buyer: Order["buyer"], number: number, lines: Line[]) =>
+    send("orders/create", orderBody({ number, buyer, lines, placedAt: calendar.now() }, calendar.now()));
+  // Cy's guide is not tracked, so it does not count as ignored.
+  await order(cy, 1, [plant]);
+  await calendar.advanceBy(HOUR);
+  await server.api.templates.putContactPolicy({ workspace, actor: "Kim", text: "tracking: everyone\n" });
+  await order(ann, 2, [pot, plant]);
+  await order(bo, 3, [pot]);
   await calendar.advanceBy(2 * DAY + HOUR);
   expect(business.inbox().map(({ to, subject }) => [to, subject])).toEqual([
+    [cy.email, "Fern guide"],
     [ann.email, "Fern guide"],
     [ann.email, "Did you miss it?"],
   ]);
