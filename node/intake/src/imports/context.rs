@@ -21,11 +21,14 @@ use tonic::{Code, Status};
 
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(20);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
-/// How long an import waits after a page, to find out whether other signals are arriving.
-const LISTENING_PAUSE: Duration = Duration::from_millis(10);
-/// If they are, it pauses for this many times as long as the page took.
+/// After a page, an import listens for other signals for the page's duration divided by this. On a
+/// slow node, senders wait longer for their receipts, and so leave longer gaps.
+const LISTENING_DIVISOR: u32 = 20;
+const MIN_LISTENING_PAUSE: Duration = Duration::from_millis(10);
+const MAX_LISTENING_PAUSE: Duration = Duration::from_secs(1);
+/// While they keep arriving, it pauses for up to this many times as long as the page took.
 const YIELD_FACTOR: u32 = 2;
-const MAX_YIELD_PAUSE: Duration = Duration::from_secs(5);
+const MAX_YIELD_PAUSE: Duration = Duration::from_secs(60);
 
 /// One pass over an import.
 #[derive(Clone)]
@@ -264,11 +267,11 @@ impl Context {
             state.touch();
             Ok(left == Some(0))
         });
-        // A cancellation that comes after the last row lets the source finish.
+        // After the last row, a cancellation lets the source finish.
         if !is_last.await? {
+            self.yield_to_live_signals(busy).await;
             self.require_wanted()?;
         }
-        self.yield_to_live_signals(busy).await;
         *self.progress.lock() = Progress::starting_now(Some((since, done_before)));
         Ok(())
     }
@@ -276,10 +279,16 @@ impl Context {
     /// The import has no signals in flight now, so any that this node sees are someone else's.
     async fn yield_to_live_signals(&self, busy: Duration) {
         let submitted = || self.api().submitted_signals.load(Ordering::Relaxed);
-        let before = submitted();
-        sleep(LISTENING_PAUSE).await;
-        if submitted() != before {
-            sleep(MAX_YIELD_PAUSE.min(busy * YIELD_FACTOR)).await;
+        let until = Instant::now() + MAX_YIELD_PAUSE.min(busy * YIELD_FACTOR);
+        let mut pause = (busy / LISTENING_DIVISOR).clamp(MIN_LISTENING_PAUSE, MAX_LISTENING_PAUSE);
+
+        while !pause.is_zero() && self.require_wanted().is_ok() {
+            let before = submitted();
+            sleep(pause).await;
+            if submitted() == before {
+                return;
+            }
+            pause = MAX_LISTENING_PAUSE.min(until.saturating_duration_since(Instant::now()));
         }
     }
 
