@@ -23,9 +23,10 @@ stages:
     )
 }
 
-/// Starts a run, sends one signal, and waits for two days.
+/// Starts a run, delivers its email, sends one signal, and waits for two days.
 fn run(mut world: World, signal: &str) -> World {
-    world.step("0s", r#"cart.filled {"url": "/cart/77"}"#);
+    world.step("0s", r#"cart.filled {"url": "/cart/77"} attributes={"email":"ada@example.com"}"#);
+    assert_eq!(world.step("0s", "done stage/sent/enter/0").0, "");
     world.step("1h", signal);
     world.step("2d", "wait");
     world

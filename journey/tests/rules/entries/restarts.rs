@@ -23,8 +23,8 @@ tests:
     customer: { email: ada@example.com }
     steps:
       - { signal: shop.order, data: { item: rug }, expect: { receipt: started } }
-      - { after: 10d, signal: shop.order, data: { item: rug }, expect: { receipt: [exited, started] } }
-      - { after: 10d, signal: shop.order, data: { item: rug }, expect: { receipt: [exited, started] } }
+      - { after: 10d, signal: shop.order, data: { item: rug }, expect: { receipt: exited started } }
+      - { after: 10d, signal: shop.order, data: { item: rug }, expect: { receipt: exited started } }
       - { after: 10d, signal: shop.order, data: { item: sofa }, expect: { receipt: unmatched } }
       - { after: 19d, expect: { sent: [] } }
       - { after: 1d, expect: { sent: [More?] } }
