@@ -91,7 +91,7 @@ stages:
     world.step("0s", "a.start");
 
     let execution = world.execution();
-    let task = Task::from_action(&execution.owed[0].action).expect("a task");
+    let task = Task::from_action(&world.simulation.actions()[0].action).expect("a task");
     assert_eq!(execution.visit.stage, "done");
     assert_eq!(task.stale_reason(execution), None);
 }
