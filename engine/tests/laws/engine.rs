@@ -246,8 +246,13 @@ impl Engine {
     /// Sends a signal as the API does. `history` overrides its position in an import.
     pub fn send(&self, signal: &Signal, history: Option<v1::History>) -> Reply {
         let mut sent = signal_to_proto(signal);
-        let identity = script::identity();
         sent.history = history.map_or(sent.history, i32::from);
+        self.send_as(signal, sent)
+    }
+
+    /// Like [`Self::send`], in a form that has options besides the signal itself.
+    pub fn send_as(&self, signal: &Signal, sent: v1::Signal) -> Reply {
+        let identity = script::identity();
         let (customer, input) = CustomerInput::signal(WORKSPACE, sent).expect("a valid signal");
         match identity.route(&signal.identifiers).expect("a usable key") {
             Some(route) => {

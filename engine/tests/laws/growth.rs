@@ -3,10 +3,10 @@
 use crate::engine::Engine;
 use crate::past::{customer, perform};
 use crate::results::shop::{DAY, Event, Shop, signal};
-use crate::script::{Step, WORKSPACE};
+use crate::script::Step;
 use serde_json::json;
 use sojourn_engine::convert::signal::signal_to_proto;
-use sojourn_engine::request::{CustomerInput, Reply};
+use sojourn_engine::request::Reply;
 use sojourn_journey::customers::results::CreditRule;
 use sojourn_journey::data::signal::Signal;
 use sojourn_journey::data::time::{Span, Time};
@@ -45,8 +45,7 @@ fn import_order(engine: &Engine, row: usize, order: usize, time: Time) -> bool {
         ..signal_to_proto(&signal)
     };
 
-    let (to, input) = CustomerInput::signal(WORKSPACE, sent).expect("a valid signal");
-    match engine.submit(&to.key, input) {
+    match engine.send_as(&signal, sent) {
         Reply::Receipt(receipt) => receipt.duplicate,
         reply => panic!("order {order} got {reply:?}"),
     }

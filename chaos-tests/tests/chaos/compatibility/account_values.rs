@@ -1,7 +1,8 @@
 //! Emails from 0.6.0 left all of an account's values with its members. After the upgrade, these leave
 //! the disk and later backups with nobody asking.
 
-use crate::compatibility::recordings;
+use super::fixtures::{fixtures_dir, unpack};
+use super::recordings;
 use crate::consent::restores::backup;
 use crate::customers::merges::{parse_identifier, signal};
 use crate::privacy::erasure::{erase, until_receipt};
@@ -10,7 +11,7 @@ use crate::support::mailing::{eventually, with_relay};
 use crate::support::{publish, send, until_execution};
 use anyhow::{Result, ensure};
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -70,28 +71,37 @@ async fn erase_account(server: &Server, account: &str) -> Result<()> {
     until_receipt(&cli, &id, |receipt| receipt["state"] != "purging").await.map(drop)
 }
 
-/// Acme's emails are sent, and Zenith's wait. Bo is merged after his email, and Di before hers.
-async fn record(setup: Setup, relay: &MailRelay) -> Result<()> {
-    let server = recordings::start_empty(setup).await?;
+/// The subjects of the emails to members.
+fn subjects(relay: &MailRelay) -> Vec<String> {
+    let all = relay.received().into_iter().map(|mail| mail.header("Subject"));
+    all.filter(|subject| subject.ends_with("days")).collect()
+}
+
+/// Opens a folder of 0.6.0, where emails to members are written as that release wrote them until the
+/// upgrade is finished. Acme's are sent, and Zenith's wait. Hal is merged after his email, and Jo
+/// before hers.
+async fn start_with_members(setup: Setup, relay: &MailRelay) -> Result<Server> {
+    let (server, _) = recordings::open("defaults", setup).await?;
     let client = server.client()?;
+    client.put_contact_policy("quiet: []", "test").await?;
     let names = ["account_id", "crm", "email"].map(str::to_owned).into();
     client.put_identity(wire::IdentitySettings { names, ..Default::default() }, "test").await?;
     publish(&client, JOURNEY).await?;
 
-    email_members(&client, "acme", SENT_SECRET, &["ann", "bo"]).await?;
-    eventually("the emails arrive", || relay.received().len() == 2).await?;
-    merge(&client, "bo").await?;
+    email_members(&client, "acme", SENT_SECRET, &["gus", "hal"]).await?;
+    eventually("the emails arrive", || subjects(relay).len() == 2).await?;
+    merge(&client, "hal").await?;
     erase_account(&server, "acme").await?;
 
     client.put_contact_policy("quiet: [{ of: email, from: '11:00', to: '14:00' }]", "test").await?;
     // Publishing waits until every shard has the policy.
     publish(&client, &format!("{JOURNEY}# with quiet hours")).await?;
-    email_members(&client, "zenith", WAITING_SECRET, &["cy", "di", "ed"]).await?;
+    email_members(&client, "zenith", WAITING_SECRET, &["ivy", "jo", "kim"]).await?;
     let account = parse_identifier("account_id=zenith");
     until_execution(&client, &account, "trial", "has told its members", |run| run.owed.is_empty())
         .await?;
-    merge(&client, "di").await?;
-    recordings::save("members", server, Value::Null).await
+    merge(&client, "jo").await?;
+    Ok(server)
 }
 
 async fn until_files_are_rewritten(server: &Server) -> Result<()> {
@@ -127,10 +137,7 @@ async fn an_upgrade_purges_the_account_values_of_finished_emails() -> Result<()>
     let relay = MailRelay::listen(0).await?;
     let setup = with_relay(logging_purges(), &relay.url())
         .env("SOJOURN_LISTEN__PUBLIC_URL", "https://journeys.example.org");
-    if recordings::is_wanted() {
-        return record(setup, &relay).await;
-    }
-    let (mut server, _) = recordings::open("members", setup.clone()).await?;
+    let mut server = start_with_members(setup.clone(), &relay).await?;
     let place = server.scratch().join("backups");
     let location = place.display().to_string();
     let old_backup = backup(&server, &location).await?;
@@ -151,12 +158,10 @@ async fn an_upgrade_purges_the_account_values_of_finished_emails() -> Result<()>
 
     // The waiting emails keep their values through a rebuild and a merge.
     restart_from_history(&mut server).await?;
-    merge(&server.client()?, "ed").await?;
+    merge(&server.client()?, "kim").await?;
     server.faults()?.skip_to("2060-01-10T14:01:00Z".parse::<Timestamp>()?.as_microsecond())?;
-    eventually("the emails arrive", || relay.received().len() == 3).await?;
-    for mail in relay.received() {
-        ensure!(mail.header("Subject") == "zenith has 3 days", "{mail:?}");
-    }
+    eventually("the emails arrive", || subjects(&relay).len() == 5).await?;
+    ensure!(subjects(&relay)[2..] == ["zenith has 3 days"; 3], "{:?}", subjects(&relay));
 
     erase_account(&server, "zenith").await?;
     ensure!(!is_on_disk(&mut server, WAITING_SECRET).await?);
@@ -166,18 +171,20 @@ async fn an_upgrade_purges_the_account_values_of_finished_emails() -> Result<()>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_cluster_restored_from_before_the_upgrade_purges_them_too() -> Result<()> {
-    let (mut lost, _) = recordings::open("members", logging_purges()).await?;
-    let location = lost.scratch().join("backups").display().to_string();
-    backup(&lost, &location).await?;
-    lost.kill()?;
-
+async fn a_restored_backup_of_0_6_0_loses_the_values_that_it_left_with_a_member() -> Result<()> {
+    // The name of a value in that release's email to Ada, which it does not read.
+    const UNREAD: &str = "entered_at";
+    let folder = tempfile::tempdir()?;
+    unpack(&fixtures_dir().join("0.6.0/level-12/backup.tar.gz"), folder.path())?;
+    let location = folder.path().display().to_string();
     let (mut server, _) = restore_server(&location, logging_purges()).await?;
-    ensure!(is_on_disk(&mut server, SENT_SECRET).await?);
-    server.restart().await?;
     server.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
+    erase_account(&server, "acme").await?;
+    ensure!(is_on_disk(&mut server, UNREAD).await?);
+
+    server.restart().await?;
     server.commands().expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     until_files_are_rewritten(&server).await?;
-    ensure!(!is_on_disk(&mut server, SENT_SECRET).await?);
+    ensure!(!is_on_disk(&mut server, UNREAD).await?);
     Ok(())
 }
