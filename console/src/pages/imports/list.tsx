@@ -118,7 +118,10 @@ export default function ImportsPage({ place: { workspace } }: { place: Extract<W
             imports.length > 0 ? (
               <Table caption="Imports" columns={importColumns(titles.journey)} rows={imports} keyOf={({ id }) => id} />
             ) : (
-              <EmptyState title="No imports yet" command="sojourn customer import contacts.csv">
+              <EmptyState
+                title={missingNodes > 0 ? "No imports on the other nodes" : "No imports yet"}
+                command="sojourn customer import contacts.csv"
+              >
                 Bring in your customers, past orders and opt-outs from a file. You can check each file before anything
                 changes.
               </EmptyState>
