@@ -12,6 +12,7 @@ use crate::support::{publish, send, until_execution};
 use anyhow::{Result, ensure};
 use jiff::Timestamp;
 use serde_json::json;
+use sojourn_chaos_tests::cli::Cli;
 use sojourn_chaos_tests::cluster::HEALTHY_TIMEOUT;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -64,9 +65,14 @@ async fn merge(client: &Client, name: &str) -> Result<()> {
     Ok(())
 }
 
+/// Commands for the admin socket, which needs no token.
+fn admin(server: &Server) -> Cli {
+    Cli::new(format!("unix:{}", server.data().join("admin.sock").display()))
+}
+
 /// Erases an account, so that only its members can still have its values.
 async fn erase_account(server: &Server, account: &str) -> Result<()> {
-    let cli = server.commands();
+    let cli = admin(server);
     let id = erase(&cli, &format!("account_id={account}")).await?;
     until_receipt(&cli, &id, |receipt| receipt["state"] != "purging").await.map(drop)
 }
@@ -178,12 +184,15 @@ async fn a_restored_backup_of_0_6_0_loses_the_values_that_it_left_with_a_member(
     unpack(&fixtures_dir().join("0.6.0/level-12/backup.tar.gz"), folder.path())?;
     let location = folder.path().display().to_string();
     let (mut server, _) = restore_server(&location, logging_purges()).await?;
-    server.commands().expect_exit(0, &["cluster", "begin-restored"]).await?;
+    until("the restored cluster begins", HEALTHY_TIMEOUT, async || {
+        Ok(admin(&server).expect_exit(0, &["cluster", "begin-restored"]).await.ok())
+    })
+    .await?;
     erase_account(&server, "acme").await?;
     ensure!(is_on_disk(&mut server, UNREAD).await?);
 
     server.restart().await?;
-    server.commands().expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
+    admin(&server).expect_exit(0, &["cluster", "upgrade", "--finish"]).await?;
     until_files_are_rewritten(&server).await?;
     ensure!(!is_on_disk(&mut server, UNREAD).await?);
     Ok(())
