@@ -77,7 +77,7 @@ test("an email of the welcome series gets another version, and the better one is
   await field(page.getByRole("region", { name: "Side panel" }), "Subject").fill(tempting);
   await page.keyboard.press("Tab");
   await stepButton(page, `Email, version B ${tempting}`).waitFor();
-  const cardA = page.locator("[data-step]", { hasText: "version A" });
+  const cardA = page.locator("[data-box]", { hasText: "version A" });
   await expect.poll(() => cardA.innerText()).toMatch(/3\s+sent/);
   await user.sees("No problems");
   await checkPage(user, "email-test-builder");

@@ -186,12 +186,12 @@ impl<'t> Source<'t> {
         self.remove_part(&Vec::from_iter(items), position)
     }
 
-    /// Removes a part with the punctuation after it or, for the last one, before it.
+    /// Removes a part with the punctuation on one side of it.
     fn remove_part(&self, parts: &[Range<usize>], position: usize) -> String {
         let own = &parts[position];
         let range = match (parts.get(position + 1), parts[..position].last()) {
+            (_, Some(previous)) if self.is_flow => previous.end..own.end,
             (Some(next), _) => own.start..next.start,
-            (None, Some(previous)) if self.is_flow => previous.end..own.end,
             (None, Some(previous)) => self.end_of_line(previous.end)..self.end_of_line(own.end),
             (None, None) => own.clone(),
         };

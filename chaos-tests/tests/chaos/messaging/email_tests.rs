@@ -144,6 +144,10 @@ async fn a_tested_email_is_compared_over_one_period_and_everyone_gets_one_versio
     })
     .await?;
 
+    // The original's emails from before the test are not the copy's.
+    let report = shop.server.commands().json(&["journey", "report", "welcome"]).await?;
+    ensure!(report["messages"][0]["sent"] == copy.len(), "{report}");
+
     shop.run(&["sending", "resume"]).await?;
     for who in &held {
         shop.wait_until_settled(who, "welcome").await?;

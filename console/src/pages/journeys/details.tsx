@@ -1,16 +1,17 @@
-// The part of a journey's page below its canvas: experiments, other exits, versions and code.
+// The part of a journey's page below its canvas: other exits, versions and code.
 import { Link } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, EmptyState, Panel, useDeveloperMode } from "../../components";
 import { pluralise, formatNumber } from "../../format/numbers";
 import { humaniseId } from "../../format/states";
 import { toStatusKeyword } from "../../api";
-import { useCan } from "../../api/access/can";
 import type { GetJourneyResponse, ReportResponse } from "../../api/generated/sojourn/v1/journeys_pb";
 import { stageTitle } from "../../api/journeys/journey";
-import ExperimentPanels from "./experiments";
 import style from "./journeys.module.css";
 import VersionsPanel from "./versions";
+
+// They are shown higher on the page, but downloaded with the rest.
+export { default as ExperimentPanels } from "./experiments";
 
 interface JourneyDetailsProps {
   workspace: string;
@@ -28,13 +29,11 @@ export default function JourneyDetails({
   journey,
   report,
 }: JourneyDetailsProps) {
-  const seesReports = useCan("reports.read");
   const isDeveloper = useDeveloperMode();
   const ends = new Set(journey?.stages.filter((one) => one.end !== undefined).map((one) => one.name));
   const elsewhere = (report?.outcomes ?? []).filter(({ stage }) => !ends.has(stage));
   return (
     <>
-      {seesReports && info && <ExperimentPanels workspace={workspace} journey={info.name} />}
       {elsewhere.length > 0 && (
         <Panel title="Exited from other stages">
           <ul className={style.ends}>

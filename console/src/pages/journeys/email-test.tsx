@@ -132,7 +132,11 @@ export default function EmailTestPeriod({ period, results, ...journey }: EmailTe
         rows={versions}
         keyOf={({ group }) => group}
       />
-      {winner === "" ? <p>{verdict}</p> : <Notice tone="good">{verdict}</Notice>}
+      {winner === "" ? (
+        <p>{period.current || revenueError !== "" ? verdict : "It ended without a winner."}</p>
+      ) : (
+        <Notice tone="good">{verdict}</Notice>
+      )}
       {revenueError !== "" && <Notice tone="warn">Couldn’t count the revenue: {revenueError}</Notice>}
       <MutedText>
         Only the emails sent in this test count.

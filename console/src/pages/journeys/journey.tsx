@@ -40,6 +40,7 @@ const CorrectionNotice = lazy(() => import("./correction"));
 const CurrentMembersNotices = lazy(() => import("../../enrolment/current-members"));
 const GoalPanel = lazy(() => import("./goal"));
 const JourneyDetails = lazy(() => import("./details"));
+const ExperimentPanels = lazy(async () => ({ default: (await import("./details")).ExperimentPanels }));
 const NudgePanels = lazy(() => import("./nudge"));
 const PeriodSummary = lazy(() => import("./period-summary"));
 const RevenuePanel = lazy(() => import("./revenue"));
@@ -240,6 +241,7 @@ export default function JourneyPage({ place }: { place: JourneyRoute }) {
         }
       </ReadResult>
       <Suspense>
+        {seesReports && read.data && <ExperimentPanels workspace={workspace} journey={name} />}
         {journey && report.data && hasRevenue(shown.data) && (
           <RevenuePanel
             name={name}

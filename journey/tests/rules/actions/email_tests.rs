@@ -61,7 +61,7 @@ const JOIN: &str = "{ signal: a.joined, attributes: { email: ann@example.org } }
 
 #[test]
 fn every_customer_gets_exactly_one_version_and_the_same_one_again() {
-    let direct = WELCOME.replace("on: a.joined }", "on: a.joined, stage: greeted }");
+    let direct = WELCOME.replace("on: a.ready", "otherwise: true");
     let journey = compile(&with_version(&direct, "hello", COPY));
     let mut with_copy = 0;
     for number in 0..1_000 {

@@ -18,6 +18,8 @@ struct MessageAction {
     is_email: bool,
     has_html: bool,
     label: String,
+    /// Whether it began as a further version of a tested email, and so is no edit of the original.
+    was_alternative: bool,
 }
 
 impl MessageAction {
@@ -32,6 +34,7 @@ impl MessageAction {
             is_email: action.kind.has_destination(Destination::Relay),
             has_html: crate::tracking::has_html_part(action),
             label: key("template").or_else(|| key("subject")).or_else(to).unwrap_or_default(),
+            was_alternative: false,
         }
     }
 
@@ -52,6 +55,7 @@ impl MessageAction {
     fn find_in(&self, own: &[MessageAction], shown: &[MessageAction]) -> Option<usize> {
         let is_edited = |other: &MessageAction| {
             (&self.place, self.kind) == (&other.place, other.kind)
+                && (self.was_alternative || !other.was_alternative)
                 && !own.iter().any(|sibling| sibling.is_same_message(other))
         };
         let find = |test: &dyn Fn(&MessageAction) -> bool| shown.iter().position(test);
@@ -82,11 +86,21 @@ fn compiled_version(journey: &JourneyView, version: u32) -> Option<&CompiledJour
 }
 
 fn message_actions(journey: &JourneyView, version: u32) -> Vec<MessageAction> {
+    let versions = journey.versions.values().filter_map(|one| one.compiled.as_deref().ok());
+    let tested =
+        versions.filter(|one| !one.email_tests.is_empty()).flat_map(CompiledJourney::actions);
+    let alternatives = tested.filter(|action| action.is_alternative());
+    let alternatives = Vec::from_iter(alternatives.map(MessageAction::from_action));
+
     compiled_version(journey, version)
         .into_iter()
         .flat_map(CompiledJourney::actions)
         .filter(|action| action.kind.can_be_message() || action.group.is_some())
         .map(MessageAction::from_action)
+        .map(|message| MessageAction {
+            was_alternative: alternatives.iter().any(|other| other.is_same_message(&message)),
+            ..message
+        })
         .collect()
 }
 
