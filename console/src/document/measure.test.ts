@@ -4,6 +4,7 @@ import { parseCondition, parseMembership } from "./condition";
 import { blankRow, printCondition } from "./condition-edit";
 import { conditionLabel, triggerLabel } from "./labels";
 import { type MeasureCondition, audienceLabel, isUnfinished, parseMeasure, printMeasure } from "./measure";
+import { emptyVocabulary } from "./wording/vocabulary";
 
 const measure = (parts: Partial<MeasureCondition>): MeasureCondition => ({
   sum: undefined,
@@ -106,4 +107,17 @@ test("suggested sending limits allow for growth and stay within the server's bou
   expect([0, 3, 50, 1_234, 50_000].map(suggestRecipientLimit)).toEqual([10, 13, 60, 1_500, 60_000]);
   expect([0, 12_345, 5_000_000].map((size) => suggestDailyLimit("audience", size))).toEqual([100, 1_300, 100_000]);
   expect(suggestDailyLimit("year", 1_000_000)).toBe(8_300);
+});
+
+test.each([
+  [
+    '!(has(purchases.last_at) && purchases.last_at + duration("90d") > now)',
+    "they have placed no orders in the last 90 days",
+  ],
+  [
+    "count(email.sent, signal.data.tracked == true) > count(email.sent, 90d, signal.data.tracked == true)",
+    "they were sent a tracked email more than 90 days ago",
+  ],
+])("the ready audience of inactive readers puts %s into words", (source, words) => {
+  expect(audienceLabel(source, { vocabulary: emptyVocabulary })).toBe(words);
 });

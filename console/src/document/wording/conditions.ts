@@ -371,6 +371,25 @@ function describeRepeatedRenewal(source: string): ConditionWords | undefined {
   };
 }
 
+const NO_RECENT_ORDER_PATTERN = /^!\(has\(purchases\.last_at\) && purchases\.last_at \+ duration\("(\d+d)"\) > now\)$/;
+const OLD_TRACKED_EMAIL_PATTERN =
+  /^count\(email\.sent, (signal\.data\.tracked == true)\) > count\(email\.sent, (\d+d), \1\)$/;
+
+/** The two tests of the ready audience of inactive readers that fit no row. */
+function describeInactivity(source: string): ConditionWords | undefined {
+  const [, within] = NO_RECENT_ORDER_PATTERN.exec(source) ?? [];
+  if (within !== undefined) {
+    const deed = `placed no orders${periodOf({ within })}`;
+    return { statement: `they have ${deed}`, question: `have they ${deed}` };
+  }
+
+  const age = OLD_TRACKED_EMAIL_PATTERN.exec(source)?.[2];
+  if (age === undefined) return undefined;
+
+  const event = `sent a tracked email more than ${spellOutDuration(age)} ago`;
+  return { statement: `they were ${event}`, question: `were they ${event}` };
+}
+
 function describeStatement({ call, negated }: Statement): ConditionWords {
   if (call === "subscriber") return aboutCustomer("a subscriber", negated);
   return negated
@@ -397,6 +416,7 @@ function describeExpression(source: string, wording: RuleWording): ConditionWord
   return (
     describeSameRecord(source, wording) ??
     describeExcludedPurchase(source, wording) ??
+    describeInactivity(source) ??
     comparison ??
     describeRepeatedRenewal(source) ??
     describeExclusion(source, wording) ??
