@@ -224,6 +224,7 @@ test(
     expect(await liveJourney(workspace, "webinar_2027")).toEqual({
       journey: "webinar_2027",
       title: "Webinar 2027",
+      reentry: { mode: "after_exit", restart: true },
       zone: "Europe/Amsterdam",
       variables: { starts: { type: "time", from: "signal.data.starts", on: ["webinar.registered", "webinar.moved"] } },
       entry: [{ on: "webinar.registered" }],
@@ -366,6 +367,7 @@ test(
     expect(await liveJourney(workspace, "loan")).toEqual({
       journey: "loan",
       title: "Loan",
+      reentry: { mode: "after_exit", restart: true },
       entry: [
         {
           on: "loan.applied",
