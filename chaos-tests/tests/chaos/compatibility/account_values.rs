@@ -59,7 +59,8 @@ async fn email_members(client: &Client, account: &str, secret: &str, names: &[&s
 
 async fn merge(client: &Client, name: &str) -> Result<()> {
     let into = format!("crm={name}");
-    send(client, signal("crm.created", name, &into)).await?;
+    let created = signal("crm.created", name, &into).attributes(&json!({ "plan": "team" }))?;
+    send(client, created).await?;
     let from = parse_identifier(&format!("email={name}@example.org"));
     client.merge(&from, &parse_identifier(&into), &Command::new("test", "the same person")).await?;
     Ok(())
