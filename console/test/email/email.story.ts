@@ -506,7 +506,7 @@ test("frequency caps and quiet hours set in the form postpone an email, and leav
   await user.sees("Messaging settings saved");
 
   await user.open(`/w/${workspace}/customers#email=ann@example.com`);
-  await user.sees(/Issue 2.* skipped: .*at most 1/);
+  await user.sees(/Issue 2.* skipped: .*already been sent 1 email in .*, and your frequency cap allows 1/);
   await sendIssue(workspace, "bob@example.com", 3);
   await user.open(`/w/${workspace}/customers#email=bob@example.com`);
   await user.sees(/waiting: .*quiet hours/);
