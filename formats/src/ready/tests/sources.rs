@@ -48,7 +48,9 @@ fn assert_supports(workspace: &Workspace, expected: &[&str]) {
             || (FOR_PURCHASES.contains(&name) && !expected.is_empty());
         assert_eq!(summary.unavailable.is_empty(), is_expected, "{name}: {}", summary.unavailable);
         if is_expected {
-            assert_tests_pass(&draft(workspace, name, &[]));
+            // A reader stays by clicking, so that question cannot do without its link.
+            let link = (name == "inactive_readers").then_some(("website", "https://fern.test/"));
+            assert_tests_pass(&draft(workspace, name, link.as_slice()));
         }
     }
 }
