@@ -66,6 +66,7 @@ fn json_output_includes_every_proto_field_except_the_listed_ones() {
         "Signal.unless_erased",
         "Signal.unless_erased_since",
         "TimelineEntry.Cause.routine",
+        "TimelineEntry.order",
         "Timer.behind",
         "Timer.replay_at",
     ];
