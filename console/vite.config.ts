@@ -74,6 +74,13 @@ const modelChunk = sharedChunk("model", ["document/model.ts", "api/signals/wordi
 
 const revenueChunk = sharedChunk("revenue", ["api/analytics/results.ts", "revenue/amounts.tsx", "revenue/status.tsx"]);
 
+const countsChunk = sharedChunk("counts", [
+  "api/analytics/daily.ts",
+  "api/analytics/goals.ts",
+  "components/journey-cells.tsx",
+  "pages/home/counts.tsx",
+]);
+
 const correctionsChunk = sharedChunk("corrections", ["api/journeys/corrections.ts"]);
 
 const pickersChunk = sharedChunk("pickers", [
@@ -109,6 +116,7 @@ export default defineConfig({
             modelChunk,
             pickersChunk,
             revenueChunk,
+            countsChunk,
             correctionsChunk,
             workbenchChunk,
           ],
