@@ -5,8 +5,15 @@ use super::compiled::CompiledJourney;
 use crate::executions::split::NEUTRAL_OUTCOME;
 
 impl CompiledJourney {
+    /// Whether an entry rule leads straight to an end without actions, besides the ordinary ones.
+    /// Other runs may end there too, because a goal can tell them apart by their messages.
     pub(crate) fn has_blocking_entries(&self) -> bool {
-        self.entry.iter().any(|rule| self.is_blocking_stage(&self.stages[rule.stage].name))
+        let ends_at_once = |stage: usize| {
+            let stage = &self.stages[stage];
+            stage.end.is_some() && stage.enter.is_empty()
+        };
+        self.entry.iter().any(|rule| ends_at_once(rule.stage))
+            && !self.entry.iter().all(|rule| ends_at_once(rule.stage))
     }
 
     /// Whether nothing but such a rule leads to this stage. Nobody has really entered the journey
