@@ -74,8 +74,9 @@ test("an email of the welcome series gets another version, and the better one is
   await stepButton(page, `Email ${original}`).click();
   await button(page, "Test another version").click();
   await user.sees("This is version B");
-  await field(page.getByRole("region", { name: "Side panel" }), "Subject").fill(tempting);
-  await page.keyboard.press("Tab");
+  await button(page, "Edit email…").click();
+  await field(page.getByRole("dialog"), "Subject").fill(tempting);
+  await button(page, "Save email").click();
   await stepButton(page, `Email, version B ${tempting}`).waitFor();
   const cardA = page.locator("[data-box]", { hasText: "version A" });
   await expect.poll(() => cardA.innerText()).toMatch(/3\s+sent/);
