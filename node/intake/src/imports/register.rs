@@ -25,7 +25,17 @@ pub fn register(registry: &mut Registry<'_>) {
 
     registry.add_job(Job::restartable("imports", &service, runner::run_passes));
     registry.add_job(Job::restartable("import_expiry", &service, cleanup::expire_imports));
-    registry
-        .caches
-        .add_files(move |erasure| Box::pin(cleanup::purge(service.clone(), erasure.clone())));
+
+    // The imports hold the other features' RPCs, which hold the caches. A strong reference would
+    // close that cycle, and keep the data directory open after the node has stopped.
+    let imports = Arc::downgrade(&service.imports);
+    let api = service.api;
+    registry.caches.add_files(move |erasure| {
+        let service = imports.upgrade().map(|imports| ImportsService { api: api.clone(), imports });
+        let erasure = erasure.clone();
+        Box::pin(async move {
+            let service = service.ok_or_else(|| "the node is stopping".to_owned())?;
+            cleanup::purge(service, erasure).await
+        })
+    });
 }
