@@ -1,9 +1,11 @@
 //! Decides when a pass may begin.
 
-use super::context::Context;
+use super::context::{Context, is_transient};
 use super::import::PassKind;
 use super::limits::MAX_CONCURRENT_IMPORTS;
+use futures::future::join_all;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::rpc::imports;
 use sojourn_proto::v1::{self, ImportJobState, ImportKind};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -36,7 +38,7 @@ impl Queues {
         job: &v1::ImportJob,
     ) -> Result<SemaphorePermit<'_>, Status> {
         let may_continue = || cx.require_wanted().and_then(|()| cx.call());
-        while cx.pass.kind == PassKind::Run && has_earlier_run(cx, job).await? {
+        while cx.pass.kind == PassKind::Run && has_earlier_run(cx, job).await {
             may_continue()?;
             cx.show_note("waiting for an earlier import of this workspace").await?;
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -60,11 +62,21 @@ impl Queues {
     }
 }
 
-/// Whether any node that responds is running an import that must finish before this one.
-async fn has_earlier_run(cx: &Context, job: &v1::ImportJob) -> Result<bool, Status> {
+/// Whether a node may be running an import that must finish before this one. One that is merely
+/// slow to respond may, but one that is down or runs the previous release is not.
+async fn has_earlier_run(cx: &Context, job: &v1::ImportJob) -> bool {
     let request = v1::ListImportsRequest { workspace: job.workspace.clone() };
-    let list = cx.service.list(CallContext::internal(), request).await?;
-    Ok(list.imports.iter().any(|other| must_precede(other, job)))
+    // A forwarded call lists only the node's own imports.
+    let call = CallContext { forwarded: true, ..CallContext::internal() };
+    let owners = &cx.api().owners;
+    let ask = |node| owners.forward(node, &call, &request, imports::List);
+
+    let mut lists = join_all(owners.reachable_peers().into_iter().map(ask)).await;
+    lists.push(cx.service.list(call, request.clone()).await);
+    lists.iter().any(|list| match list {
+        Ok(list) => list.imports.iter().any(|other| must_precede(other, job)),
+        Err(status) => is_transient(status.code()),
+    })
 }
 
 /// A workspace's imports run in the order in which they were started. Otherwise an enrolment could

@@ -127,7 +127,10 @@ async fn an_abandoned_upload_lasts_a_day_and_rejected_rows_a_week() -> Result<()
     ensure_contains(&api.rejected_file(&done.id).await?, "gold")?;
 
     server.faults()?.skip(Duration::from_hours(6 * 24))?;
-    let old = api.until(&done.id, |job| job.ended_at.is_some() && !job.has_rows).await?;
+    let old = until("the rejected rows expire", HEALTHY_TIMEOUT, async || {
+        Ok(api.get(&done.id).await.ok().filter(|job| !job.has_rows))
+    })
+    .await?;
     ensure!(old.summary == done.summary && old.options.is_none(), "{old:?}");
     ensure!(!server.data().join("imports").join(&done.id).join("rows").exists());
     Ok(())
