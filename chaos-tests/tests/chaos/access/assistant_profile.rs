@@ -9,7 +9,7 @@ use prost::Message;
 use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_client::Client;
-use sojourn_proto::v1;
+use sojourn_proto::v1::{self, import_options::Kind};
 use std::collections::BTreeSet;
 use tonic::transport::Endpoint;
 
@@ -47,6 +47,13 @@ const ADMITTED_RPCS: &[&str] = &[
     // These check the permission to change each definition.
     "Workspaces/RecordApplied",
     "Workspaces/Rehearse",
+    // These check the permissions of the import's kind, and the test tries every kind.
+    "Imports/Cancel",
+    "Imports/Create",
+    "Imports/Preview",
+    "Imports/Review",
+    "Imports/Start",
+    "Imports/Upload",
     // These concern the caller's own login, which a service account does not have.
     "Logins/DisableCodes",
     "Logins/EnableCodes",
@@ -108,6 +115,17 @@ async fn no_rpc_lets_an_assistant_send_a_message_or_change_anything_live() -> Re
     ensure!(admitted == expected, "{:?}", Vec::from_iter(admitted.symmetric_difference(&expected)));
 
     let assistant = guarded.client(&token)?.with_workspace("acme");
+    for kind in [
+        Kind::Customers(Default::default()),
+        Kind::Enrolment(Default::default()),
+        Kind::Suppressions(Default::default()),
+        Kind::EventLog(Default::default()),
+        Kind::Signals(Default::default()),
+    ] {
+        let created = assistant.create_import(v1::ImportOptions { kind: Some(kind) }, "").await;
+        ensure_contains(&format!("{created:?}"), "lacks the permission")?;
+    }
+
     let edited = JOURNEY.replace("converted", "neutral");
     ensure!(assistant.try_journey(&edited, TESTS).await?.passed);
     ensure!(assistant.plan_publish(&edited).await?.valid);
