@@ -14,7 +14,6 @@ use crate::shard::leader::proposer;
 use crate::shard::queries::read::{ReadError, records_while};
 use crate::shard::replica::customer::CustomerState;
 use crate::shard::replica::purge::Purge;
-use sojourn_journey::customers::member_email::holds_account_values;
 use sojourn_proto::stored;
 use std::time::Duration;
 
@@ -49,9 +48,9 @@ pub(super) async fn run(shard: &Shard) {
 
 fn could_email_members_before_upgrade(view: &View) -> bool {
     let journeys = view.workspaces.values().flat_map(|workspace| workspace.journeys.values());
-    let generated = journeys.filter(|journey| holds_account_values(&journey.name));
-    let mut versions = generated.flat_map(|journey| journey.versions.values());
-    versions.any(|version| Some(version.at) <= view.upgraded_at)
+    let versions = journeys.flat_map(|journey| journey.versions.values());
+    let earlier = versions.filter(|version| Some(version.at) <= view.upgraded_at);
+    earlier.flat_map(|version| &version.compiled).any(|compiled| compiled.member_journey.is_some())
 }
 
 /// Visits every record. One that fails does not hold up the others.
