@@ -437,7 +437,7 @@ test("a new journey is saved as a draft of its own, and never replaces another j
 });
 
 test("the builder shows errors at their fields, and preserves an expression that condition rows cannot represent", async () => {
-  const workspace = `mistakes-${runId}`;
+  const workspace = `form-errors-${runId}`;
   const text = `journey: shop
 entry: [{ on: a }]
 stages:

@@ -26,7 +26,7 @@ test.each(["Webinar", "Abandoned cart", "Customer onboarding", "Loan application
 );
 
 test("a starter journey keeps the name that the user typed, and overwrites no existing template or journey", async () => {
-  const workspace = `starter-${runId}`;
+  const workspace = `named-starter-${runId}`;
   const own = "Subject: Ours\n\nHello";
   await api.templates.put({ workspace, name: "cart_reminder", text: own, actor: "Ada" });
   const text = "journey: carts\nentry: [{ on: a }]\nstages: [{ stage: one, end: done }]\n";

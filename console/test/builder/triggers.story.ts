@@ -81,7 +81,7 @@ test("a test run starts at the current time, explains a refused entry, and takes
 });
 
 test("a task replaced by a newer one is flagged, and completing it does not advance the customer", async () => {
-  const workspace = `outdated-${runId}`;
+  const workspace = `old-task-${runId}`;
   const text = `journey: loan
 entry: [{ on: applied }]
 stages:

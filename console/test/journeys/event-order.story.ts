@@ -27,7 +27,7 @@ const tests = `tests:
 `;
 
 test("a journey catches up in its test and for a customer, whose timeline marks the early and the late signal", async () => {
-  const workspace = `order-${runId}`;
+  const workspace = `swapped-${runId}`;
   const sendSwapped = async (who: string) => {
     for (const [type, ago] of [
       ["order.placed", 0.03],

@@ -129,7 +129,7 @@ test("the journey page names an experiment's winning group, and can roll out a n
 });
 
 test("an experiment's winning group is not recommended if it earns less revenue", async () => {
-  const workspace = `revenue-${runId}`;
+  const workspace = `split-revenue-${runId}`;
   const metrics = "      metrics: [{ title: Revenue, on: [order.paid, coupon.used], sum: signal.data.amount }]\n";
   await publish(api, trialJourney.replace("      groups:\n", `${metrics}      groups:\n`), "Ada", workspace);
   const steps = (type: string, count: number, data = {}) =>
