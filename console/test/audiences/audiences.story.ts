@@ -291,7 +291,7 @@ test("a newsletter scheduled for Tuesday at 9:00 is sent at that local time in e
 });
 
 test("a broadcast shows each recipient's result, and an audience finds those who did not open it", async () => {
-  const workspace = `results-${runId}`;
+  const workspace = `broadcast-results-${runId}`;
   await waiveConsent(api, workspace);
   await putTemplate(workspace, "news", "Spring is here");
   const text = "journey: synced\nentry: [{ on: crm.synced }]\nstages: [{ stage: seen, end: seen }]\n";

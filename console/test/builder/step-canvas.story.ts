@@ -193,8 +193,7 @@ test("a live journey shows each step's results, and each figure opens its people
   const text = checkout.replace("after: 1h", "on: basket.left").replace("after: 2d", "on: day.passed");
   const { workspace, user, page } = await openCheckout("results", "", text);
   const totals = { ann: 150, bo: 20, cy: 30, di: 40, ed: 50, flo: 60 };
-  // Other tests put addresses at example.com on the suppression list of the shared server.
-  const addressOf = (name: string) => `${name}@example-results.test`;
+  const addressOf = (name: string) => `${name}@example.com`;
   const sendTo = (type: string, ...names: string[]) =>
     send(
       api,

@@ -330,7 +330,7 @@ test("the inbox shows a journey's email, finds it by recipient and links to the 
   const workspace = `inbox-${runId}`;
   await publish(api, newsJourney, "Ada", workspace);
   const user = await visit(workspace, "");
-  await user.click(user.link("Test emails"));
+  await user.navigateTo("Test emails");
   await user.sees("No email yet");
   await sendIssue(workspace, "ann@example.com", 1);
   await sendIssue(workspace, "bob@example.com", 2);
