@@ -37,6 +37,7 @@ const ADMITTED_RPCS: &[&str] = &[
     "Access/WhoAmI",
     "Dashboards/Run",
     "Endpoints/Preview",
+    "Experiments/AddEmailVersion",
     "Journeys/PlanPublish",
     "Journeys/Report",
     "Journeys/Try",
