@@ -90,7 +90,7 @@ test("a support person resolves a conflict by merging, and unlinks a reassigned 
   await user.click(user.button("Unlink phone=555"));
   await user.page.getByLabel("Reason").fill("Number reassigned");
   await user.click(user.button("Unlink identifier"));
-  await user.button("Unlink identifier").waitFor({ state: "detached" });
+  await user.page.getByRole("dialog", { name: "Unlink phone=555?" }).waitFor({ state: "detached" });
   await user.click(user.button("Close"));
   await user.page.getByLabel("Technical detail").check();
   await user.sees(/Unlinked phone=555 .*Number reassigned/);
