@@ -284,7 +284,7 @@ async fn an_import_for_paths_without_valid_rows_says_why_they_failed() -> Result
         ("--type-const paid --date-order day", "--time-zone"),
         (
             "--type-const paid! --date-order day --time-zone UTC --history",
-            "not a valid signal type",
+            "the type is \"paid!\": expected",
         ),
     ] {
         let command = Vec::from_iter(import.into_iter().chain(flags.split(' ')));
