@@ -67,6 +67,7 @@ const helpersChunk = sharedChunk("helpers", [
   "document/ids.ts",
   "document/minor-units.ts",
   "document/outcomes.ts",
+  "document/signal-type.ts",
   "document/values.ts",
 ]);
 
