@@ -127,7 +127,7 @@ async fn other_journeys_and_unusable_input_are_reported_before_anything_is_sent(
     let dated = [&command[..], &dated].concat();
     ensure_contains(&cli.expect_exit(0, &dated).await?, "1 to enrol")?;
     std::fs::write(&path, vec![b'a'; (8 << 20) + 1])?;
-    ensure_contains(&cli.expect_exit(1, &command).await?, "larger than 8 MiB")?;
+    ensure_contains(&cli.expect_exit(1, &command).await?, "first row is longer than 2 MiB")?;
     ensure!(client.list_customers("", 0, "").await?.customers.is_empty());
 
     // A journey that drops signals does not react, although its `idle` trigger counts them.
