@@ -228,7 +228,7 @@ async fn restore_directories(
             directory.display()
         )));
     }
-    salvage::salvage(&from, &args.data, access).await
+    Box::pin(salvage::salvage(&from, &args.data, access)).await
 }
 
 async fn restore_backup(
