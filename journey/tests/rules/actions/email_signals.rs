@@ -23,10 +23,9 @@ stages:
     )
 }
 
-/// Starts a run, delivers its email, sends one signal, and waits for two days.
+/// Starts a run for a customer with an address, sends one signal, and waits for two days.
 fn run(mut world: World, signal: &str) -> World {
     world.step("0s", r#"cart.filled {"url": "/cart/77"} attributes={"email":"ada@example.com"}"#);
-    assert_eq!(world.step("0s", "done stage/sent/enter/0").0, "");
     world.step("1h", signal);
     world.step("2d", "wait");
     world

@@ -146,7 +146,7 @@ fn lint_knows_the_values_of_purchases() {
     assert_eq!(problems(SECOND_ORDER_JOURNEY), "");
     for (condition, expected) in [
         ("purchases.total >= 500", "nothing provides `purchases.total`"),
-        ("purchases.spent(90d, 1) >= 500", "it takes a period"),
+        ("'purchases.spent(90d, 1) >= 500'", "it takes a period"),
         ("purchases.last_at > 500", "cannot be compared with a number"),
     ] {
         let found = problems(&SECOND_ORDER_JOURNEY.replace("purchases.spent >= 500", condition));

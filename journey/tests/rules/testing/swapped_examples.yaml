@@ -63,6 +63,12 @@
     - { after: 1d, signal: depot.parcel.shipped, data: { order: o-1 } }
   outcome: converted
 
+- file: docs/journeys/email-tests.md
+  journey: welcome
+  signals: [{ signal: web.signup }]
+  then: [{ after: 1h, signal: email.clicked, data: { journey: welcome, template: hello } }]
+  outcome: converted
+
 - file: docs/journeys/experiments.md
   journey: trial
   signals: [{ signal: web.trial.started }, { after: 1d, signal: shop.order.paid }]
