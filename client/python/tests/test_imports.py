@@ -78,7 +78,7 @@ class Imports(Case):
         options = SignalImport(mapping=MAPPING, history=True)
         self.assertEqual(counts(self.connect(url).import_file(path, options)), (4, 0, 0))
         self.assertEqual(counts(self.client.import_file(path, options)), (0, 4, 0))
-        self.assertEqual(self.recorded({"id": "long-import"}), [0, 1, 2, 3])
+        self.assertEqual(self.recorded({"id": "long-import"}), ["0", "1", "2", "3"])
 
     def test_an_import_that_someone_cancels_is_an_error(self) -> None:
         def cancel_instead(request: Received) -> Reply:
