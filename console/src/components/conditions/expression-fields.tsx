@@ -55,7 +55,9 @@ export function ExpressionFields({ item: source, known, change }: RowEditorProps
   }
 
   if (isDeveloper)
-    return <CommittingInput code whole rows={2} aria-label="Expression" value={source} commit={(text) => write(text)} />;
+    return (
+      <CommittingInput code whole rows={2} aria-label="Expression" value={source} commit={(text) => write(text)} />
+    );
   return (
     <p className={style.note}>
       {capitalise(conditionClause(source, { vocabulary: known.words }))}. To change it, turn on Developer mode.

@@ -1,6 +1,12 @@
 // The condition row that compares a field with a value.
 import { negatedOperators } from "../../document/caseless-tests";
-import { type FieldCondition, canIncludeMissing, isField, isProductsField, operandKindOf } from "../../document/condition";
+import {
+  type FieldCondition,
+  canIncludeMissing,
+  isField,
+  isProductsField,
+  operandKindOf,
+} from "../../document/condition";
 import { isAmbiguous } from "../../document/condition-edit";
 import { editRow } from "../../document/field-types";
 import { parsePurchaseField } from "../../document/purchases";
@@ -27,7 +33,9 @@ interface FieldInputProps extends Omit<RowEditorProps<string>, "change"> {
 }
 
 const checkFieldName = (name: string) =>
-  name === "" || isField(name) ? undefined : "Enter only the field’s name, using letters, digits, underscores and dots.";
+  name === "" || isField(name)
+    ? undefined
+    : "Enter only the field’s name, using letters, digits, underscores and dots.";
 
 export const FieldInput = ({ item, subject, known, label = "Field", choices, commit, ...input }: FieldInputProps) => (
   <Combobox
@@ -47,7 +55,9 @@ export function FieldRowFields({ item: row, subject, known, change }: RowEditorP
   const { isAudience, handlesOrder = false, timeless = false, ProductInput } = known;
   const ofOrders = parsePurchaseField(row.field);
   if (ofOrders)
-    return <PurchaseFields row={row} field={ofOrders} handlesOrder={handlesOrder} timeless={timeless} change={change} />;
+    return (
+      <PurchaseFields row={row} field={ofOrders} handlesOrder={handlesOrder} timeless={timeless} change={change} />
+    );
 
   const type = known.typeOf(row.field);
   const offered = operatorsFor(known);
@@ -71,7 +81,11 @@ export function FieldRowFields({ item: row, subject, known, change }: RowEditorP
       {namesProduct ? (
         <ProductInput value={row.value} choose={(value) => update({ value })} />
       ) : (
-        <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
+        <ValueInput
+          row={row}
+          examples={known.values.get(row.field)}
+          commit={(value, join) => update({ value }, join)}
+        />
       )}
       <div className={style.options}>
         {!namesProduct && (row.ignoresCase || canIgnoreCase(row, type)) && (

@@ -28,7 +28,9 @@ export function PeriodInput({ label, text, commit }: PeriodProps & { label: stri
         className={controls.number}
         inputMode="numeric"
         value={period ? String(period.count) : ""}
-        validate={(count) => (/^\d{1,6}$/.test(count) ? undefined : "Enter a whole number, and choose the unit beside it.")}
+        validate={(count) =>
+          /^\d{1,6}$/.test(count) ? undefined : "Enter a whole number, and choose the unit beside it."
+        }
         commit={(count, join) => write(Number(count), unit, join)}
       />
       <Select
