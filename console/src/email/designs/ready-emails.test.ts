@@ -32,7 +32,7 @@ function fillIn(path: string, hasValues: boolean): string {
 }
 
 test("every email of the ready journeys can be parsed into blocks", () => {
-  expect(emails).toHaveLength(22);
+  expect(emails).toHaveLength(25);
   for (const path of emails) {
     for (const hasValues of [true, false]) {
       const text = fillIn(path, hasValues);
