@@ -18,11 +18,11 @@ pub(crate) fn all(extend: Option<ExtendRegistry>) -> Features {
         register: Box::new(move |registry| {
             authority.connect(&registry.api);
             sojourn_node_journeys::register(registry);
-            sojourn_node_intake::register(registry);
+            let signals = sojourn_node_intake::register(registry);
             sojourn_node_messaging::register(registry);
             sojourn_node_insight::register(registry);
             sojourn_node_admin::register(registry);
-            sojourn_node_intake::imports::register(registry);
+            sojourn_node_intake::imports::register(registry, signals);
             registry.fallback = axum::routing::get(crate::console::serve);
             if let Some(extend) = extend {
                 extend(registry);

@@ -14,10 +14,14 @@ mod meanings;
 mod signal_types;
 pub mod signals;
 
+pub use signals::SignalsService;
+
 use sojourn_node_runtime::registry::Registry;
 
 /// Adds this crate's features to a node.
-pub fn register(registry: &mut Registry<'_>) {
+///
+/// Returns the service through which [`imports`] send their signals.
+pub fn register(registry: &mut Registry<'_>) -> SignalsService {
     registry.add_capacities(capacities::ALL);
     cloud_events::register(registry);
     customer_import::register(registry);
@@ -26,5 +30,5 @@ pub fn register(registry: &mut Registry<'_>) {
     integrations::register(registry, hooks.clone());
     meanings::register(registry);
     signal_types::register(registry);
-    signals::register(registry, hooks);
+    signals::register(registry, hooks)
 }

@@ -4,6 +4,7 @@
 use super::import::{Import, Pass, PassKind, State, disk_error, refusal};
 use super::limits;
 use super::{ImportsService, access, upload};
+use crate::signals::SignalsService;
 use parking_lot::Mutex;
 use sojourn_engine::erasure::old_rows::{ERASED_ROW_REASON, LATE_SIGNAL_REASON};
 use sojourn_node_journeys::spare_cores::run_at_low_priority;
@@ -90,6 +91,11 @@ impl Context {
 
     pub fn api(&self) -> &Arc<ApiContext> {
         &self.service.api
+    }
+
+    /// Takes signals as it does from any client, so an order goes to the customer of its webhooks.
+    pub fn signals(&self) -> &SignalsService {
+        &self.service.imports.signals
     }
 
     pub fn workspace(&self) -> &str {

@@ -23,6 +23,7 @@ mod upload;
 
 pub use register::register;
 
+use crate::signals::SignalsService;
 use folder::Folder;
 use import::Import;
 use parking_lot::Mutex;
@@ -45,6 +46,7 @@ pub(crate) struct NodeImports {
     /// Imports leave this much of the disk free, so that the node never runs short because of them.
     reserved_disk_bytes: u64,
     dispatcher: LocalDispatcher,
+    signals: SignalsService,
     by_id: Mutex<HashMap<String, Arc<Import>>>,
     /// The folders that could not be loaded. The next start tries again, unless an erasure comes first.
     unreadable: Vec<Folder>,
@@ -54,7 +56,7 @@ pub(crate) struct NodeImports {
 
 impl NodeImports {
     /// Loads the imports that the data directory holds.
-    fn open(config: &Config, dispatcher: LocalDispatcher) -> NodeImports {
+    fn open(config: &Config, dispatcher: LocalDispatcher, signals: SignalsService) -> NodeImports {
         let dir = config.data.dir.join(sojourn_node_runtime::folder::IMPORTS_DIR);
         let work_requested = Arc::new(Notify::new());
         let mut by_id = HashMap::new();
@@ -79,6 +81,7 @@ impl NodeImports {
             dir,
             reserved_disk_bytes,
             dispatcher,
+            signals,
             by_id: by_id.into(),
             unreadable,
             work_requested,

@@ -1,14 +1,16 @@
 //! Registers the RPCs and jobs of imports.
 
 use super::{ImportsService, NodeImports, cleanup, rejected, runner};
+use crate::signals::SignalsService;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 use std::sync::Arc;
 
 /// Adds imports to a node. They call other features' RPCs, so this must come after those.
-pub fn register(registry: &mut Registry<'_>) {
-    let imports = Arc::new(NodeImports::open(registry.config, registry.local_dispatcher()));
+pub fn register(registry: &mut Registry<'_>, signals: SignalsService) {
+    let dispatcher = registry.local_dispatcher();
+    let imports = Arc::new(NodeImports::open(registry.config, dispatcher, signals));
     let service = ImportsService { api: registry.api.clone(), imports };
     rpcs!(registry, service.clone() => imports {
         Create => ImportsService::create, Receiver, AnyIdentity, limit MAX_SMALL_MESSAGE_BYTES;

@@ -5,7 +5,6 @@ use crate::imports::context::{Context, is_transient};
 use crate::limits::{MAX_BATCH_BYTES, MAX_BATCH_SIGNALS};
 use prost::Message as _;
 use sojourn_node_runtime::errors::{item_error, with_reason};
-use sojourn_node_runtime::signals::send_batch;
 use sojourn_proto::v1;
 use sojourn_proto::v1::item_result::Result as Item;
 use sojourn_types::{Error, Receipt};
@@ -84,7 +83,7 @@ async fn send_until_decided(cx: &Context, signals: &[&v1::Signal]) -> Result<Vec
             workspace: cx.workspace().to_owned(),
             signals: waiting.iter().map(|at| signals[*at].clone()).collect(),
         };
-        let results = match send_batch(cx.api(), cx.call()?, request).await {
+        let results = match cx.signals().send_batch(cx.call()?, request).await {
             Ok(response) => response.results,
             // Only a batch of one signal can be too large.
             Err(error) => return Ok(vec![Err(Error::of_item(&item_error(&error))); signals.len()]),
