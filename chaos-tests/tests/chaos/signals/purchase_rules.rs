@@ -1,7 +1,7 @@
 //! A shop's orders count from the moment that it is connected, with no options set.
 
 use super::past_orders::{SECRET, deliver, run};
-use crate::support::{customer, ensure_contains, send, signal};
+use crate::support::{customer, ensure_contains, publish, send, signal};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -64,6 +64,11 @@ async fn a_shops_first_order_counts_and_sets_the_main_currency() -> Result<()> {
 async fn a_path_report_without_a_currency_keeps_to_one() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
+    publish(
+        &client,
+        "journey: paid\nentry: [{ on: shop.paid }]\nstages: [{ stage: paid, end: done }]",
+    )
+    .await?;
     for (who, amount, currency) in [("ann", 10, "EUR"), ("bo", 15, "EUR"), ("cy", 700, "JPY")] {
         let data = json!({ "amount": amount, "currency": currency });
         send(&client, signal("shop.paid", &customer(who), who).data(&data)?).await?;
