@@ -14,8 +14,7 @@ mod meanings;
 mod signal_types;
 pub mod signals;
 
-pub use signals::SignalsService;
-
+use signals::SignalsService;
 use sojourn_node_runtime::registry::Registry;
 
 /// Adds this crate's features to a node.
