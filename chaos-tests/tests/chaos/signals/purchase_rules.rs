@@ -62,7 +62,7 @@ async fn a_shops_first_order_counts_and_sets_the_main_currency() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_path_report_without_a_currency_keeps_to_one() -> Result<()> {
-    let server = Server::start(Setup::default()).await?;
+    let server = Server::start(Setup::default().env("VENDOR", SECRET)).await?;
     let client = server.client()?;
     publish(
         &client,
@@ -83,6 +83,9 @@ async fn a_path_report_without_a_currency_keeps_to_one() -> Result<()> {
     ensure!(currency == "EUR" && totals["value"]["sum"] == 25.0, "{currency}: {totals}");
     ensure_contains(&report("totals,warnings").await?.1.to_string(), "they add up to 700 JPY")?;
 
+    // The main currency belongs to a workspace's purchases.
+    let connect = "integration put shopify --only incoming --credential-env webhook_secret=VENDOR";
+    run(&server, connect).await?;
     run(&server, "signal meaning currency jpy").await?;
     until("the main currency applies", Duration::from_secs(30), async || {
         Ok((report("totals").await?.1["value"]["sum"] == 700.0).then_some(()))
