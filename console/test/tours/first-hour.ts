@@ -76,7 +76,7 @@ async function sendNewsletter(user: User, onPicture: ScreenshotCallback) {
 
   await button(page, "Send to 2 customers").click();
   await user.sees("3 of 3 done");
-  await page.getByRole("heading", { level: 1, name: /^We are opening in Leeds, / }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "We are opening in Leeds", exact: true }).waitFor();
   await user.navigateTo("Test emails");
   await user.sees("cleo@example.com");
 }
