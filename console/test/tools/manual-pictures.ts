@@ -211,6 +211,8 @@ test("readme", async () => {
     await user.open(`/w/default/${address}`);
     await user.page.locator(ready).first().waitFor();
     await user.page.waitForLoadState("networkidle");
+    // An email's preview is painted after its frame has loaded.
+    await user.page.waitForTimeout(3_000);
     await user.page.screenshot({ path: join(docs, file) });
     await user.leave();
   }
