@@ -68,7 +68,7 @@ test("history of several chunks arrives once although responses are lost", async
   const options = { kind: "signals", mapping, history: true } as const;
   assert.deepEqual(counts(await connect(url).importFile(path, options)), [4, 0, 0]);
   assert.deepEqual(counts(await sojourn.importFile(path, options)), [0, 4, 0]);
-  assert.deepEqual(await recorded({ id: "long-import" }), [0, 1, 2, 3]);
+  assert.deepEqual(await recorded({ id: "long-import" }), ["0", "1", "2", "3"]);
 });
 
 test("an import that someone cancels is an error", async (t) => {
