@@ -1,5 +1,5 @@
-//! Keeps what an awake customer has read of their history, so that an import or a burst of late
-//! signals does not read it again for each input.
+//! Keeps what an awake customer has read of their history, so that it is not read again for each
+//! imported row or late signal.
 //!
 //! Each part is complete from some time on, and takes in the customer's own decisions as they are
 //! proposed. A decision that changes earlier history, such as a merge, empties the cache.

@@ -90,7 +90,7 @@ impl Definitions {
 }
 
 /// The standings of one workspace's customers who have an email address. The lists are unsorted,
-/// because one pass over them takes a few milliseconds per million rows.
+/// because scanning them takes a few milliseconds per million rows.
 #[derive(Default)]
 struct Index {
     /// What the rows were computed from; `None` before the first request.

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-/// The key under which a record stores the answer to `subscriber()`. It is no valid topic name.
+/// The key under which a record stores the answer to `subscriber()`. No topic can have this name.
 pub const NEWSLETTER_KEY: &str = "*";
 
 /// Whether a customer is subscribed to one topic.

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::{Code, Status};
 
-/// The most periods in one request. Each costs a pass over the subscribers.
+/// The maximum number of periods in a request. The subscribers are scanned once for each.
 const MAX_PERIODS: usize = 12;
 /// How long a request reads customers before it reports its progress instead.
 const MAX_READING_TIME: Duration = Duration::from_secs(2);

@@ -31,7 +31,7 @@ const MAX_LISTENING_PAUSE: Duration = Duration::from_secs(1);
 const YIELD_FACTOR: u32 = 2;
 const MAX_YIELD_PAUSE: Duration = Duration::from_secs(60);
 
-/// One pass over an import.
+/// A single preview, review or run of an import.
 #[derive(Clone)]
 pub(crate) struct Context {
     pub(super) service: ImportsService,

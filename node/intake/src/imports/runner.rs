@@ -49,7 +49,8 @@ pub(super) async fn run_passes(service: ImportsService) {
 }
 
 async fn run_pass(cx: &Context, queues: &Queues, work: &mut Option<OpenSource>) {
-    let (import, pass) = (&cx.import, cx.pass);
+    let import = &cx.import;
+    let pass = cx.pass;
     let state = import.state.borrow().clone();
     let options = state.job.options.clone().unwrap_or_default();
     let source = open_source(import, &state.job.files, work);

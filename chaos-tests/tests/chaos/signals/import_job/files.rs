@@ -22,7 +22,8 @@ const ERASED_NAME: &str = "mh4yp8drf2";
 async fn a_file_is_uploaded_reviewed_and_imported_and_its_rejected_rows_corrected() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let api = Api::new(&server, "")?;
-    let (head, tail) = ("email,plan\nann@example.org,pro\nbo@exa", "mple.org,free\n,gold\n");
+    let head = "email,plan\nann@example.org,pro\nbo@exa";
+    let tail = "mple.org,free\n,gold\n";
     let id = api.create(customers()).await?;
     api.call(imports::Upload, chunk(&id, 0, head, false)).await?;
     ensure_contains(&refusal(api.start(&id).await), "has not been uploaded completely")?;

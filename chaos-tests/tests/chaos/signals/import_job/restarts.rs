@@ -120,7 +120,8 @@ async fn another_node_takes_the_same_file_while_the_first_is_down() -> Result<()
 #[ignore = "slow"]
 async fn imports_on_different_nodes_run_in_the_order_in_which_they_were_started() -> Result<()> {
     let cluster = Cluster::start(2, Setup::default()).await?;
-    let (first, second) = (Api::new(cluster.node(0), "")?, Api::new(cluster.node(1), "")?);
+    let first = Api::new(cluster.node(0), "")?;
+    let second = Api::new(cluster.node(1), "")?;
     set_quota(&cluster.commands(), "1").await?;
     let older = first.upload(customers(), &contact_list(MANY_ROWS)).await?;
     let last_person = format!("person{}@example.org", MANY_ROWS - 1);
